@@ -86,6 +86,16 @@ export class Statements {
     return this.#failure !== null;
   }
 
+  /** Whether part of the work may be committed, by an earlier statement or by a statement that is still running. */
+  get mayHaveCommitted(): boolean {
+    const text = this.connection.pending?.text ?? '';
+    return this.isPartlyCommitted || this.#mayCommit(text);
+  }
+
+  #mayCommit(text: string): boolean {
+    return transactionControlOf(text) === 'commit' || (this.dialect === 'mysql' && commitsImplicitly(text));
+  }
+
   /** The driver's own connection, if it is known. */
   exposeDriver(): unknown {
     this.#isDriverExposed = true;
@@ -170,8 +180,7 @@ export class Statements {
 
   /** Ends the transaction when the server cannot be asked whether the statement has committed it. */
   #failUnchecked(text: string, error: unknown): void {
-    this.isPartlyCommitted ||=
-      transactionControlOf(text) === 'commit' || (this.dialect === 'mysql' && commitsImplicitly(text));
+    this.isPartlyCommitted ||= this.#mayCommit(text);
     this.fail(error);
   }
 

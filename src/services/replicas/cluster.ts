@@ -8,8 +8,12 @@ import { isSlow } from './primary.ts';
 import { mysqlProbe } from './probes/mysql.ts';
 import { postgresProbe, type Timelines } from './probes/postgres.ts';
 import { Routing, type RouteRequest, type Route } from './routing.ts';
+import { RunningCalls } from './running-calls.ts';
 import { EMPTY_HISTORY } from './session-entries.ts';
 import { Topology, type ServerProblem } from './topology.ts';
+
+/** The longest that polls may fail before the calls on their server end, however long `timeoutMs` is. */
+const MAX_FAILING_MS = 30_000;
 
 const FILTER_ADVICE = 'so reads there can miss writes; remove the filter, or read only tables that it replicates';
 
@@ -21,6 +25,7 @@ export class Cluster {
   readonly topology: Topology;
   readonly routing: Routing;
   readonly waiting = new WaitingCalls();
+  readonly running = new Map<string, RunningCalls>();
   readonly #settings: RouterSettings;
   readonly #pollers = new Map<string, Poller>();
   readonly #report: Report<[server: string]>;
@@ -32,7 +37,8 @@ export class Cluster {
   readonly #closing = new AbortController();
 
   constructor(settings: RouterSettings, { onError, log }: ReportOptions) {
-    const { servers, monitors, replicaOnly, clock, pollMs, waitMs } = settings;
+    const { servers, monitors, replicaOnly, clock, pollMs, waitMs, pollTimeoutMs } = settings;
+    const failingMs = Math.max(pollTimeoutMs, Math.min(settings.timeoutMs, MAX_FAILING_MS));
     this.#settings = settings;
     this.#report = reporter<[server: string]>({ onError, log, clock }, 'a database server has a problem', (server) => ({
       server,
@@ -43,12 +49,18 @@ export class Cluster {
     for (const [name, database] of servers) {
       const onFilter = (rules: string): void =>
         warn({ log }, 'unsafe-setting', `${name} has a replication filter (${rules}), ${FILTER_ADVICE}`);
+      const running = new RunningCalls({ database, clock, failingMs, pollTimeoutMs });
+      this.running.set(name, running);
       const poller = new Poller({
-        ...{ name, clock, pollMs, timeoutMs: settings.pollTimeoutMs },
+        ...{ name, clock, pollMs, timeoutMs: pollTimeoutMs },
         database: monitors.get(name) ?? database,
         probe: database.dialect === 'postgres' ? postgresProbe(timelines) : mysqlProbe(onFilter),
         hasWaiters: () => this.waiting.size > 0,
-        onSample: (sample) => (this.topology.observe(name, sample), this.#onTopologyChange()),
+        onSample: (sample) => {
+          running.stopWatching();
+          this.topology.observe(name, sample);
+          this.#onTopologyChange();
+        },
         onFailure: (error) => this.fail(name, error),
       });
       this.#pollers.set(name, poller);
@@ -106,6 +118,7 @@ export class Cluster {
 
   /** Marks a server as unavailable until it answers a poll. */
   fail(name: string, error: unknown): void {
+    if (!this.#closing.signal.aborted) this.running.get(name)!.recordFailure(error);
     this.topology.fail(name, error);
     this.#onTopologyChange();
   }
@@ -113,6 +126,7 @@ export class Cluster {
   close(): void {
     this.#closing.abort();
     this.#reportedProblems = undefined;
+    for (const running of this.running.values()) running.stopWatching();
     this.waiting.check();
   }
 
@@ -142,6 +156,8 @@ export class Cluster {
     const reported = this.#reportedProblems;
     if (reported === undefined) return;
     for (const server of this.topology.servers.values()) {
+      const isReplaced = server.sample?.isWritable === true && (this.topology.primary ?? server) !== server;
+      if (isReplaced && server.failure !== undefined) this.running.get(server.name)!.endAll(server.failure);
       const isDisputed = this.topology.primary === undefined && server.sample?.isWritable === true;
       const problem = this.topology.problemOf(server);
       const kind = problem?.kind ?? (isDisputed ? 'disputed' : undefined);

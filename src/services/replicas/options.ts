@@ -87,8 +87,8 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
   /** How many calls may wait for a server. @defaultValue 1000 */
   readonly maxWaiting?: number;
   /**
-   * How many milliseconds a call waits for a server. This limit does not cover the statements: set their timeout in
-   * your database driver.
+   * How many milliseconds a call waits for a server, and how long a server's polls may fail before the calls on it end.
+   * This limit does not cover slow statements: set their timeout in your database driver.
    *
    * @defaultValue 5000
    */

@@ -1,7 +1,9 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
+import { toCommitError } from '../../io/sql/database.ts';
 import { classifySqlError, fullReasonOf, hasCode } from '../../io/sql/errors.ts';
+import { databaseUnavailable } from '../../io/sql/leased-connection.ts';
 import type { Query } from '../../io/sql/query.ts';
 import { statementsOf, type Statements } from '../../io/sql/statements.ts';
 import type { Session } from '../../replication/session-token/token.ts';
@@ -24,6 +26,9 @@ const MAX_ATTEMPTS = 3;
  * A call rejects with the error that its `work` throws. Before `work` runs, a call can reject with these codes:
  * `no-primary`, `replica-behind` (no replica can serve the read, and the primary is at `maxFallbacks`), `session-lost`
  * (a failover may have lost what the session saw), `wrong-cluster`, `malformed`, `overloaded`, `closed`.
+ *
+ * A running call ends with `database-unavailable` once the polls of its server have failed for `timeoutMs`, or a
+ * failover has replaced that server. `read` and `write` then try again.
  *
  * A session sticks to one replica while its reads arrive in quick succession.
  *
@@ -147,8 +152,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     options: ReadRouteOptions = {},
   ): Promise<Result> {
     checkCall(work, checkOptionKeys('read', options, 'session maxAgeMs timeoutMs signal', this.#settings));
-    const run = ({ node }: Route): Promise<Result> =>
-      this.#settings.servers.get(node)!.connection(async (query) => work(query, node as Name));
+    const run = ({ node }: Route): Promise<Result> => this.#runRead(node, (query) => work(query, node as Name));
     return this.#call('read', run, options, () => true, { runsQueries: true });
   }
 
@@ -158,14 +162,29 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   ): Promise<Result> {
     checkCall(work, checkOptionKeys('write', options, 'session timeoutMs signal', this.#settings));
     let statements: Statements | undefined;
-    const run = (route: Route): Promise<Result> =>
-      this.#settings.servers.get(route.node)!.transaction(async (query) => {
-        statements = statementsOf(query);
+    const run = (route: Route): Promise<Result> => {
+      let [isCommitting, failure]: [boolean, Error | undefined] = [false, undefined];
+      statements = undefined;
+      const inTransaction = async (query: Query): Promise<Result> => {
+        if (failure !== undefined) throw failure;
+        [isCommitting, statements] = [false, statementsOf(query)];
+        if (statements !== undefined) statements.connection.isWatched = true;
         this.#checkStillPrimary(route);
         const result = await work(query, route.node as Name);
+        if (failure !== undefined) throw failure;
         this.#checkStillPrimary(route);
+        isCommitting = true;
         return result;
-      });
+      };
+      const abandon = (cause: unknown): unknown => {
+        failure = databaseUnavailable(cause);
+        const mayCommit = isCommitting || statements?.mayHaveCommitted === true;
+        statements?.connection.revoke();
+        return mayCommit ? toCommitError(failure) : failure;
+      };
+      const database = this.#settings.servers.get(route.node)!;
+      return this.#cluster.running.get(route.node)!.run(() => database.transaction(inTransaction), abandon);
+    };
     // Do not retry if part of the transaction has already been committed.
     return this.#call('write', run, options, () => statements?.isPartlyCommitted !== true, { runsQueries: true });
   }
@@ -175,12 +194,9 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     options: ReadRouteOptions = {},
   ): Promise<Result> {
     checkCall(work, checkOptionKeys('readOn', options, 'session maxAgeMs timeoutMs signal', this.#settings));
-    return this.#call(
-      'read',
-      ({ node }) => work(node as Name),
-      options,
-      () => false,
-    );
+    const run = ({ node }: Route): Promise<Result> =>
+      this.#cluster.running.get(node)!.run(() => work(node as Name), databaseUnavailable);
+    return this.#call('read', run, options, () => false);
   }
 
   async writeOn<Result>(
@@ -188,12 +204,10 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     options: RouteOptions = {},
   ): Promise<Result> {
     checkCall(work, checkOptionKeys('writeOn', options, 'session timeoutMs signal', this.#settings));
-    return this.#call(
-      'write',
-      ({ node }) => work(node as Name),
-      options,
-      () => false,
-    );
+    const abandon = (cause: unknown): unknown => toCommitError(databaseUnavailable(cause));
+    const run = ({ node }: Route): Promise<Result> =>
+      this.#cluster.running.get(node)!.run(() => work(node as Name), abandon);
+    return this.#call('write', run, options, () => false);
   }
 
   async noteWrite(session: Session): Promise<void> {
@@ -219,6 +233,27 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
+  }
+
+  /** Runs a read on one connection, which is closed if its server is given up. */
+  #runRead<Result>(server: string, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
+    let failure: Error | undefined;
+    let dropConnection: (() => void) | undefined;
+    const onConnection = (query: Query, discard: () => void): Promise<Result> =>
+      new Promise((resolve, reject) => {
+        if (failure !== undefined) throw failure;
+        dropConnection = () => (discard(), reject(failure));
+        const guarded: Query = (...statement) =>
+          failure === undefined ? query(...statement) : Promise.reject(failure);
+        Promise.resolve(work(guarded)).then(resolve, reject);
+      });
+    const abandon = (cause: unknown): Error => {
+      failure = databaseUnavailable(cause);
+      dropConnection?.();
+      return failure;
+    };
+    const database = this.#settings.servers.get(server)!;
+    return this.#cluster.running.get(server)!.run(() => database.connection(onConnection), abandon);
   }
 
   async #call<Result>(

@@ -1,5 +1,5 @@
 import { meaningOf } from '../../base/core/error-meaning.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
 import { checkLiveList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import type { Transport } from '../../base/core/transport.ts';
@@ -50,6 +50,9 @@ const BACKOFF = { backoffMs: 10, maxBackoffMs: 500 };
 /** The maximum number of attempts of an idempotent call that may have reached a handler. */
 const MAX_ATTEMPTS = 3;
 
+/** How long an answer may still take once its owner has lost the shard. A running owner has sent it by then. */
+const LATE_ANSWER_MS = 2000;
+
 /** Sends each call to the owner of its key. Made by {@link shardClient}. */
 export class ShardClient implements AsyncDisposable {
   readonly #shards: Shards;
@@ -57,6 +60,8 @@ export class ShardClient implements AsyncDisposable {
   readonly #endpoint: Endpoint;
   readonly #settings: ClientSettings;
   readonly #closing = new AbortController();
+  /** For each shard, the owner that was called last, and the controller that ends the calls to it. */
+  readonly #called = new Map<number, { readonly token: ShardOwner['token']; readonly lost: AbortController }>();
   readonly #statuses: ReturnType<Shards['watch']>;
 
   /** @internal */
@@ -120,8 +125,20 @@ export class ShardClient implements AsyncDisposable {
       );
       addresses.add(Array.from(all, ([id, address]) => ({ id, address, role: 'voter' })));
       addresses.keep([...all.keys()]);
+      for (const shard of this.#called.keys()) this.#endCallsIfMoved(shard);
     }
     addresses.close();
+  }
+
+  /** Ends the calls to a shard's former owner. If its host has vanished, no connection error would end them. */
+  #endCallsIfMoved(shard: number): void {
+    const called = this.#called.get(shard);
+    if (called === undefined || called.token === this.#shards.currentOwner(shard)?.token) return;
+    this.#called.delete(shard);
+    const message = `the owner of shard ${shard} has lost it without answering; retry only if the call is idempotent`;
+    this.#shards.clock.after(LATE_ANSWER_MS, () =>
+      called.lost.abort(new QuorateError('shard-moved', message, { outcome: 'unknown' })),
+    );
   }
 
   async #send(input: unknown, call: OutgoingCall): Promise<unknown> {
@@ -169,7 +186,14 @@ export class ShardClient implements AsyncDisposable {
     const head = call.head.with(metadata);
     if (owner.id !== this.#id) {
       const body: CallBody = [head, checkSurrogates(input), timeoutMs];
-      return this.#endpoint.requests.request(owner.id, body, { timeoutMs, signal });
+      this.#endCallsIfMoved(owner.shard);
+      const { lost } = this.#called.getOrInsertComputed(owner.shard, () => ({
+        token: owner.token,
+        lost: new AbortController(),
+      }));
+      return withAnySignal([signal, lost.signal], (either) =>
+        this.#endpoint.requests.request(owner.id, body, { timeoutMs, signal: either }),
+      );
     }
     const path = `${call.service}/${call.method}`;
     const copy = decodeValue(messagePack, encodeValue(messagePack, input));

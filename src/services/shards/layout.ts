@@ -21,8 +21,7 @@ export interface ShardMember {
 export interface ShardMemberRecord extends ShardMember {
   readonly term: string;
   /**
-   * The member's preferences for shard assignment. Present only in a member's key. Compatibility: release 0.2.0 does
-   * not write them.
+   * The member's preferences for shard assignment. Present only in a member's key.
    */
   readonly prefers?: Preferences | undefined;
 }

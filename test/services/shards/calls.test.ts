@@ -150,6 +150,21 @@ describe('calls routed by key', () => {
     expect(await world.settled(cut)).toMatchObject([{ reason: { outcome: 'unknown' } }, { value: 'b' }]);
   });
 
+  it('calls to an owner that has gone silent end when it loses its shard', async () => {
+    const world = new Rooms();
+    const crashing = world.openCuttable();
+    const a = await world.start('a', crashing.store);
+    const { rooms, key } = await world.gateway();
+    world.handle = (_, __, id) => (id === 'a' ? never() : id);
+    const cut = Promise.allSettled([rooms.say(key, 1), rooms.read(key, 2)]);
+    await world.until(() => world.handled.length === 2);
+    crashing.cut();
+    vi.spyOn(a.transport.channel('rpc'), 'trySend').mockReturnValue(null);
+    await world.start('b');
+    const moved = { code: 'shard-moved', outcome: 'unknown' };
+    expect(await world.settled(cut)).toMatchObject([{ reason: moved }, { value: 'b' }]);
+  });
+
   it('an idempotent call is attempted at most three times', async () => {
     const world = new Rooms();
     await world.start('a');

@@ -50,7 +50,6 @@ it.each<[string, string, (Partial<Preferences> | undefined)[], string]>([
     [{ declines: { 2: 9 } }, { declines: { 2: 1 } }],
     'aabb',
   ],
-  ['ignores preferences while a member runs release 0.2.0', 'aabb', [{ declines: { 0: 1 } }, undefined], 'aabb'],
   ['spreads shards if all members ask for spreading', 'b', [{ spreads: true }, { spreads: true }], 'a'],
   ['does not spread shards if only some members ask for spreading', 'b', [{ spreads: true }, {}], 'b'],
   ['assigns the shards of a leaving member to a waiting member', 'aazz', [{}, { waits: true }], 'aabb'],

@@ -48,28 +48,28 @@ it('the backoff doubles for a shard whose attempts take minutes to fail', () => 
   expect(failures.leftMs).toBe(120_000);
 });
 
-it.each([
-  ['runs release 0.4.0', {}],
-  ['waits too', { version: 2, waits: true }],
-])('the plan gives a member in its join delay a full share of shards if the other member %s', (_, other) => {
-  const members = [
-    { term: 'a', prefers: { ...prefers, ...other } },
-    { term: 'b', prefers: { ...prefers, version: 2, waits: true } },
-  ];
-  expect(planPreferred([...'aaaz'], members).join('')).toBe('aabb');
-});
+it.each([['waits too', { version: 2, waits: true }]])(
+  'the plan gives a member in its join delay a full share of shards if the other member %s',
+  (_, other) => {
+    const members = [
+      { term: 'a', prefers: { ...prefers, ...other } },
+      { term: 'b', prefers: { ...prefers, version: 2, waits: true } },
+    ];
+    expect(planPreferred([...'aaaz'], members).join('')).toBe('aabb');
+  },
+);
 
-it.each([
-  ['of release 0.4.0 that shares only its id', { id: 'a', prefers }],
-  ['that also has no address', { id: 'b', prefers: { ...prefers, version: 2 } }],
-])('a joining process does not evict a member %s', async (_, member) => {
-  const world = new World();
-  const store = world.open();
-  await store.put('shards/rooms/members/t', JSON.stringify({ ...member, address: null, term: 't' }));
-  await world.join('a');
-  await world.run(100);
-  expect(await store.get('shards/rooms/members/t')).not.toBeNull();
-});
+it.each([['that also has no address', { id: 'b', prefers: { ...prefers, version: 2 } }]])(
+  'a joining process does not evict a member %s',
+  async (_, member) => {
+    const world = new World();
+    const store = world.open();
+    await store.put('shards/rooms/members/t', JSON.stringify({ ...member, address: null, term: 't' }));
+    await world.join('a');
+    await world.run(100);
+    expect(await store.get('shards/rooms/members/t')).not.toBeNull();
+  },
+);
 
 it.each([
   [4, true],
