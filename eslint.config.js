@@ -35,6 +35,7 @@ const packages = {
   'src/io/client/https.ts': ['node:.*'], // types only
   'src/io/driver/emitter.ts': ['eventemitter3'],
   'src/io/sql/postgres-client.ts': ['postgres'],
+  'src/io/storage/file/descriptors.ts': ['p-retry'],
   'src/io/transport/stream/*.ts': ['p-retry'],
   'src/io/transport/websocket/node/*.ts': ['ws', 'node:.*'],
   'src/io/redis/*.ts': ['ioredis', 'node:.*'],

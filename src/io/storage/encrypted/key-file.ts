@@ -1,5 +1,6 @@
 import { readTextFile } from '../../../base/config/node/text-file.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { withDescriptor } from '../file/descriptors.ts';
 import { KEY_BYTES } from './keyring.ts';
 
 /**
@@ -10,7 +11,7 @@ import { KEY_BYTES } from './keyring.ts';
  * key); the error of the file system if the file cannot be read
  */
 export async function readKeyFile(path: string): Promise<Uint8Array[]> {
-  const lines = (await readTextFile(path)).split(/\r\n|\r|\n/);
+  const lines = (await withDescriptor(() => readTextFile(path))).split(/\r\n|\r|\n/);
   const keys: Uint8Array[] = [];
   for (const [i, line] of lines.entries()) {
     const trimmed = line.trim();

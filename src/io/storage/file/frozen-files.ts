@@ -11,6 +11,7 @@ import { BACKUP_NAME, METADATA_NAME } from './metadata.ts';
 import { readFully } from './node-file-layer.ts';
 import { isAttached, isJournalFile } from './recovery.ts';
 import { PREALLOCATED_BYTES } from './segment.ts';
+import { withDescriptor } from './descriptors.ts';
 
 /**
  * How many times to try capturing the files. Only a concurrent checkpoint forces a retry, so the second attempt nearly
@@ -29,8 +30,8 @@ export interface DirectoryAccess {
 }
 
 const nodeAccess: DirectoryAccess = {
-  list: (directory) => readdir(directory),
-  open: (path) => open(path, constants.O_RDONLY),
+  list: (directory) => withDescriptor(() => readdir(directory)),
+  open: (path) => withDescriptor(() => open(path, constants.O_RDONLY)),
   inode: async (path) => (await stat(path).catch(() => undefined))?.ino,
 };
 

@@ -25,7 +25,7 @@ export interface JournalReport {
   readonly bytes: number;
   /**
    * The files of an embedded stream engine, if there are any. `isVerified` is `false` if no manifest lists them, as
-   * after a copy with `--accept-truncated`. Compatibility: version 0.2.0 wrote no manifest.
+   * after a copy with `--accept-truncated`. Stored format: version 0.2.0 wrote no manifest.
    */
   readonly records?: { readonly bytes: number; readonly isVerified: boolean };
   /**

@@ -15,6 +15,7 @@ import {
 import { connect, createServer, type Server } from 'node:net';
 import { join, relative, resolve as resolvePath } from 'node:path';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { lacksDescriptors } from './descriptors.ts';
 import { JournalError, unusableDirectory } from './errors.ts';
 import { NO_SOCKETS, openFailure } from './system-failure.ts';
 
@@ -131,14 +132,16 @@ export async function listenFailure(directory: string, error: NodeJS.ErrnoExcept
  * ECONNREFUSED, which cannot be told from a stale socket.
  */
 function probeLock(path: string): Promise<'held' | 'stale' | 'denied'> {
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const socket = connect(path);
     socket.once('connect', () => {
       socket.destroy();
       resolve('held');
     });
-    socket.once('error', ({ code }: NodeJS.ErrnoException) => {
-      if (code === 'EACCES') resolve('denied');
+    socket.once('error', (error: NodeJS.ErrnoException) => {
+      const { code } = error;
+      if (lacksDescriptors(error)) reject(error); // it says nothing about the lock
+      else if (code === 'EACCES') resolve('denied');
       else resolve(code === 'ECONNREFUSED' || code === 'ENOENT' ? 'stale' : 'held');
     });
   });

@@ -1,6 +1,7 @@
 /** The real file system, behind the `FileLayer` interface that the file journal uses. */
 import { constants, fstatSync, readlinkSync, write } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, statfs, type FileHandle } from 'node:fs/promises';
+import { withDescriptor } from './descriptors.ts';
 import type { FileLayer, OpenFile, OpenMode } from './file-layer.ts';
 import { lockDirectory } from './lock.ts';
 import { adaptToWindows, lockByHandle } from './windows.ts';
@@ -35,15 +36,15 @@ const systemLayer: FileLayer = {
       throw error;
     }
   },
-  list: (directory) => readdir(directory),
+  list: (directory) => withDescriptor(() => readdir(directory)),
   async open(path, mode, writesSync = false) {
     const flag = writesSync ? SYNC_FLAG : 0;
-    return new NodeFile(await open(path, FLAGS[mode] | flag, PRIVATE_FILE), flag !== 0);
+    return new NodeFile(await withDescriptor(() => open(path, FLAGS[mode] | flag, PRIVATE_FILE)), flag !== 0);
   },
   rename: (from, to) => rename(from, to),
   remove: (path) => rm(path, { force: true }),
   async syncDirectory(path) {
-    const handle = await open(path, IS_WINDOWS ? 'r+' : 'r'); // Windows flushes only writable handles
+    const handle = await withDescriptor(() => open(path, IS_WINDOWS ? 'r+' : 'r')); // Windows flushes only writable handles
     try {
       await handle.sync();
     } finally {
@@ -54,7 +55,7 @@ const systemLayer: FileLayer = {
     const stats = await statfs(directory).catch(() => null);
     return stats?.blocks ? stats.bavail * stats.frsize : Infinity;
   },
-  lock: (directory) => (IS_WINDOWS ? lockByHandle(directory) : lockDirectory(directory)),
+  lock: (directory) => withDescriptor(() => (IS_WINDOWS ? lockByHandle(directory) : lockDirectory(directory))),
 };
 
 /**

@@ -39,6 +39,11 @@ const EXPLANATIONS: Readonly<Record<string, Explanation>> = {
     reason: 'this process has too many files open',
     remedy: 'raise the limit (ulimit -n), or make segmentBytes larger',
   },
+  ENFILE: {
+    code: 'journal-failed',
+    reason: 'the system has too many files open',
+    remedy: 'raise its limit (fs.file-max)',
+  },
 };
 
 /** The reason given when the directory's file system does not support Unix sockets. */

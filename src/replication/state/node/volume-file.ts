@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { readTextFile } from '../../../base/config/node/text-file.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { tryParseJson } from '../../../base/core/json.ts';
+import { withDescriptor } from '../../../io/storage/file/descriptors.ts';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.ts';
 import { parseVolume, type VolumeStore } from '../stateful-set/volume.ts';
 
@@ -18,7 +19,7 @@ export function volumeFile(directory: string, cluster: string): VolumeStore {
   return {
     async read() {
       if (!(await nodeFileLayer.list(directory)).includes(NAME)) return null;
-      const content = tryParseJson(await readTextFile(path));
+      const content = tryParseJson(await withDescriptor(() => readTextFile(path)));
       const volume = parseVolume(content);
       if (volume !== null) return (content as { readonly cluster?: unknown }).cluster === cluster ? volume : null;
       const remedy = `if the other pods have a majority, delete ${directory}, and this pod will join again`;

@@ -1,5 +1,6 @@
-import { constants, open, readdir, stat, type FileHandle } from 'node:fs/promises';
+import { constants, open, stat, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
+import { withDescriptor } from '../../../io/storage/file/descriptors.ts';
 import { nodeFileLayer, readFully } from '../../../io/storage/file/node-file-layer.ts';
 import { SUFFIX } from '../embedded/disk.ts';
 import type { SegmentFiles } from '../embedded/files.ts';
@@ -26,7 +27,7 @@ export class DirectoryFiles implements SegmentFiles {
 
   async list(): Promise<Map<string, number>> {
     await this.close(); // an open file may have been deleted or replaced
-    const names = (await readdir(this.#directory)).filter((name) => name.endsWith(SUFFIX));
+    const names = (await nodeFileLayer.list(this.#directory)).filter((name) => name.endsWith(SUFFIX));
     const sizeOf = async (name: string) => [name, (await stat(this.#path(name))).size] as const;
     return new Map(await Promise.all(names.map(sizeOf)));
   }
@@ -59,7 +60,7 @@ export class DirectoryFiles implements SegmentFiles {
    */
   async sync(names: readonly string[]): Promise<void> {
     for (const name of names) {
-      const handle = await open(this.#path(name), constants.O_RDWR);
+      const handle = await this.#open(name, 0);
       await handle.datasync().finally(() => handle.close());
     }
     await nodeFileLayer.syncDirectory(this.#directory, 'segment-directory');
@@ -73,8 +74,12 @@ export class DirectoryFiles implements SegmentFiles {
     return join(this.#directory, name);
   }
 
+  #open(name: string, flags: number): Promise<FileHandle> {
+    return withDescriptor(() => open(this.#path(name), constants.O_RDWR | flags, FILE_MODE));
+  }
+
   async #handle(name: string, flags: number): Promise<FileHandle> {
-    const handle = this.#handles.get(name) ?? (await open(this.#path(name), constants.O_RDWR | flags, FILE_MODE));
+    const handle = this.#handles.get(name) ?? (await this.#open(name, flags));
     this.#handles.delete(name);
     if (this.#handles.set(name, handle).size > MAX_OPEN_FILES) await this.#release(this.#handles.keys().next().value!);
     return handle;
