@@ -18,10 +18,9 @@ export interface Transport extends AsyncDisposable {
    * Sets the address of a node, in the transport's format (`host:port` for TCP); `null` removes it. A node without an
    * address can still get replies while it is connected. An address for the local node is validated, but has no effect.
    *
-   * @param options - `stored` marks an address from a replicated log, which may be outdated. A transport may ignore it
    * @throws InvalidOptionError if the node id or the address is invalid
    */
-  setAddress(id: NodeId, address: string | null, options?: { readonly stored?: boolean }): void;
+  setAddress(id: NodeId, address: string | null): void;
   /** Counters and queue sizes, as of now. */
   status(): TransportStatus;
   /** Whether a peer's packets have told this transport where to reach it. @internal */

@@ -46,12 +46,9 @@ export const looksLikeAddress = (name: NodeId): boolean => /:\d+$|:\/\//.test(na
 export class MemberAddresses {
   readonly #transport: Transport;
   readonly #shared: SharedState;
-  readonly #isStored: boolean;
   #members = new Set<NodeId>();
 
-  /** @param options - `stored` says that the addresses come from a log, and may be outdated */
-  constructor(transport: Transport, options?: { readonly stored?: boolean }) {
-    this.#isStored = options?.stored === true;
+  constructor(transport: Transport) {
     this.#transport = transport;
     this.#shared = transports.getOrInsertComputed(transport, () => ({
       groups: new Set(),
@@ -70,8 +67,7 @@ export class MemberAddresses {
       this.#members.add(id);
       if (id === this.#transport.id || address === null) continue;
       try {
-        if (this.#isStored) this.#transport.setAddress(id, address, { stored: true });
-        else this.#transport.setAddress(id, address);
+        this.#transport.setAddress(id, address);
       } catch (error) {
         if (!isQuorateError(error, 'invalid-option')) throw error;
       }

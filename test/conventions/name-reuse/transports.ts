@@ -45,20 +45,20 @@ export default {
   },
 
   'transport/custom': {
-    async 'a peer that is re-added with a stored address is not probed at the address that it had before'() {
+    async 'a peer that is re-added gets no packet at the address that it had before'() {
       const used = new Set<string>();
       await using node = createTransport({
         id: 'a',
         address: 'here',
         send: (_, to) => void used.add(to.address),
       });
-      node.channel('c').listen({ message() {} });
+      node.channel('c').listen({ message: (from) => void node.channel('c').send(from, 1) });
       node.setAddress('b', 'old');
       node.setAddress('b', null);
-      node.setAddress('b', 'stored', { stored: true });
+      node.setAddress('b', 'stored');
       node.receive(encodePacket({ from: 'b', to: 'a', replyTo: 'new', channel: 'c', body: Uint8Array.of(1) }));
       await nextTurn();
-      expect(used).toEqual(new Set(['stored', 'new']));
+      expect(used).toEqual(new Set(['stored']));
     },
   },
 

@@ -195,7 +195,7 @@ describe("a custom transport's `cluster` option", () => {
   const packetOf = (cluster: Cluster): Promise<Uint8Array> =>
     new Promise((send) => createTransport({ id: 'b', cluster, send }).channel('c').send('a', 7));
 
-  it.each<[Cluster]>([[undefined], [[null, 'live']]])('keeps the 0.2 wire format when set to %j', async (cluster) => {
+  it.each<[Cluster]>([[undefined], [[null, 'live']]])('sends no name when set to %j', async (cluster) => {
     expect([...(await packetOf(cluster))]).toEqual([1, 1, 98, 0, 1, 97, 1, 99, 0, 0, 0, 1, 7]);
   });
 

@@ -5,6 +5,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { createTransport, type CustomTransport } from '../../../src/entries/transport/custom.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
+import { asPreviousRelease } from '../../io/transport/previous-release.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
 import { line, LogCluster, numberedLines, write } from './log-cluster.ts';
 
@@ -17,6 +18,11 @@ type Open = (options: Options) => Promise<ReplicatedLog<string>>;
 
 const LIMIT = 20_000;
 
+const REFUSALS: [string, () => unknown][] = [
+  ['answers 413', () => ({ status: 413 })],
+  ['rejects', () => Promise.reject(new Error('max_payload exceeded'))],
+];
+
 /** Starts three members on a fake network that calls `carrier.refuse` for packets above its size limit. */
 async function start(open: Open, declared: { maxMessageBytes?: number } = {}) {
   const errors: string[] = [];
@@ -24,19 +30,22 @@ async function start(open: Open, declared: { maxMessageBytes?: number } = {}) {
   const carrier = {
     limit: LIMIT,
     unlimited: '',
+    isPreviousRelease: false,
     refuse: (): unknown => undefined,
     change: (packet: Uint8Array) => packet,
   };
   const transports = new Map<string, CustomTransport>();
   const openOnCarrier: Open = (options) => {
-    const transport = createTransport({
+    const transport: CustomTransport = createTransport({
       ...declared,
       id: options.transport.id,
       onError,
       send: (packet, to) =>
         packet.length > carrier.limit && to.id !== carrier.unlimited
           ? carrier.refuse()
-          : transports.get(to.id)?.receive(carrier.change(packet)),
+          : carrier.isPreviousRelease
+            ? asPreviousRelease(packet, transports.get(to.id)!.receive, transport.receive)
+            : transports.get(to.id)?.receive(carrier.change(packet)),
     });
     transports.set(transport.id, transport);
     return open({ ...options, transport, onError });
@@ -183,19 +192,31 @@ describe.each<[string, Open]>([
     for (const { notebook } of cluster.running.values()) expect(notebook.lines).toHaveLength(3);
   });
 
-  it('reports the size of a command that all followers reject as too large', async () => {
+  it.each(REFUSALS)('commits a large command without an election on a carrier that %s', async (_, refuse) => {
     const { cluster, leader, carrier } = await start(open);
-    carrier.refuse = () => ({ status: 413 });
-    const propose = () => leader.node.propose(line('x'.repeat(LIMIT)));
-    const failure = propose().catch(String);
-    await cluster.run(4000);
-    await write(cluster, await cluster.leader(), 'small');
-    expect(await cluster.settled(failure)).toMatch(/20000 bytes.*maxMessageBytes/);
-    if (name === 'PrimaryBackupNode') return; // backups alone are not a quorum
-    expect(await cluster.failure(propose())).toMatchObject({ code: 'too-large' });
-    await cluster.run(60_000);
-    expect(await cluster.failure(propose())).toMatchObject({ code: 'not-leader' });
+    carrier.refuse = refuse;
+    await write(cluster, leader, 'x'.repeat(2e6), 'small');
+    await cluster.run(1000);
+    expect((await cluster.leader()).id).toBe(leader.id);
+    for (const { notebook } of cluster.running.values()) expect(notebook.lines).toHaveLength(2);
   });
+
+  it.each(REFUSALS)(
+    'refuses only a large command if the followers run 1.1.0, and the carrier %s',
+    async (_, refuse) => {
+      const { cluster, leader, carrier } = await start(open);
+      Object.assign(carrier, { refuse, isPreviousRelease: true });
+      const propose = () => leader.node.propose(line('x'.repeat(LIMIT)));
+      const failure = propose().catch(String);
+      await cluster.run(4000);
+      await write(cluster, await cluster.leader(), 'small');
+      expect(await cluster.settled(failure)).toMatch(/20000 bytes.*maxMessageBytes/);
+      if (name === 'PrimaryBackupNode') return; // backups alone are not a quorum
+      expect(await cluster.failure(propose())).toMatchObject({ code: 'too-large' });
+      await cluster.run(60_000);
+      expect(await cluster.failure(propose())).toMatchObject({ code: 'not-leader' });
+    },
+  );
 
   it('rejects a command too large for `maxMessageBytes`, and remains leader', async () => {
     const { cluster, leader } = await start(open, { maxMessageBytes: LIMIT - 1000 });

@@ -93,8 +93,8 @@ export function unreadableProblem({ from, to, channel }: Packet): PeerProblem {
 }
 
 /** Describes a packet that exceeds this node's size limit, because its sender has a higher limit. */
-export function oversizedProblem({ from, to, body }: Packet, maxBytes: number): PeerProblem {
-  const message = `${to} drops a message of ${body.length} bytes from ${from}, since its limit is ${maxBytes}`;
+export function oversizedProblem({ from, to }: Packet, bytes: number, maxBytes: number): PeerProblem {
+  const message = `${to} drops a message of ${bytes} bytes from ${from}, since its limit is ${maxBytes}`;
   return { reason: 'refused', message, remedy: 'give all nodes the same maxMessageBytes' };
 }
 

@@ -27,21 +27,22 @@ export interface CustomTransportOptions extends ReportOptions {
    *
    * In a list, the first name is sent and all are accepted; `null` stands for no name. To add a name to a running
    * cluster, restart its servers one at a time, in three rounds: with `[null, 'live']`, with `['live', null]`, and with
-   * `'live'`. Compatibility: version 0.2 reads only packets without a name, so it can take part until the second round
-   * begins.
+   * `'live'`.
    *
    * @defaultValue none: packets carry no name, and those with a name are dropped
    */
   readonly cluster?: string | readonly (string | null)[] | undefined;
   /**
    * Delivers a packet to `receive` on another node. It may lose, duplicate or reorder packets, but must not change
-   * them. If it returns a promise, the packet counts as queued until that settles, so give it a timeout.
+   * them. If it returns a promise, the packet counts as queued until that settles, for 15 s at most. Only then can
+   * the transport pace bulk data, so that heartbeats do not wait behind it.
    *
    * A send fails if it throws, rejects, or returns an HTTP response with a status of 300 or more, whose body is then
    * released. Other results are ignored, except that the socket of an unread `node:http` response is freed. A failure
    * shows in `dropped` and `problem` of the peer in `status()`. The first of consecutive failures also goes to `onError`
-   * or `log`, unless it is temporary: a network error, or the status 408, 429, 502, 503 or 504. After three 413s in a
-   * row, replicated logs send that peer smaller batches.
+   * or `log`, unless it is temporary: a network error, or the status 408, 429, 502, 503 or 504.
+   *
+   * If a large packet fails, or gets the status 413, while small ones pass, that peer gets smaller packets.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
   /**
@@ -50,9 +51,8 @@ export interface CustomTransportOptions extends ReportOptions {
    */
   readonly address?: string;
   /**
-   * The addresses of other nodes. A cluster node that uses this transport adds its members' addresses itself. If an
-   * address from its log is outdated, the transport falls back to this option, or else to the member's own `address`,
-   * once a packet from that member has arrived.
+   * The addresses of other nodes. A cluster node that uses this transport adds its members' addresses itself.
+   * They replace these, until you call `setAddress`.
    *
    * @defaultValue none
    */
@@ -60,14 +60,20 @@ export interface CustomTransportOptions extends ReportOptions {
   /** Called when the transport closes, to release whatever carries the packets. @defaultValue none */
   readonly close?: () => unknown;
   /**
-   * The largest message, in bytes. A packet is less than 1000 bytes larger than its message, so set this 1000 below the
-   * limit of whatever carries the packets, and the same on all nodes. Replicated logs then size their batches and
-   * snapshot chunks to fit. They keep 4096 bytes for their own fields, and refuse a larger command with `too-large`.
+   * The largest message, in bytes, the same on all nodes. Replicated logs keep 4096 bytes for their own fields, and refuse
+   * a larger command with `too-large`.
    *
-   * @defaultValue 8 MiB
+   * Setting it also says that the carrier takes such a message in one packet, which is less than 1000 bytes larger.
+   *
+   * @defaultValue 8 MiB, sent in packets of at most 75 kB
    */
   readonly maxMessageBytes?: number;
-  /** How much may be queued for each peer, in bytes; each packet counts as at least 4 KiB. @defaultValue 16 MiB */
+  /**
+   * How much may be queued for each peer, in bytes; each message counts as at least 4 KiB. A channel may use a sixteenth
+   * of it even while other channels have filled the queue.
+   *
+   * @defaultValue 16 MiB
+   */
   readonly maxQueuedBytes?: number;
   /** Turns messages into bytes. @defaultValue `messagePackCodec()` */
   readonly codec?: Codec;
@@ -79,6 +85,9 @@ export interface CustomTransportOptions extends ReportOptions {
   readonly codecs?: Readonly<Record<string, Codec>>;
 }
 
+/** Holds a chunk of 64 KiB with its envelope. Even as base64, it fits the 100 kB that Express takes by default. */
+const MAX_WHOLE_BYTES = 72 * 1024;
+
 const KEYS = 'id cluster send address addresses close maxMessageBytes maxQueuedBytes codec codecs onError log';
 
 /** Validated {@link CustomTransportOptions}, with defaults filled in. */
@@ -89,6 +98,8 @@ export interface CheckedOptions
     Required<Pick<CustomTransportOptions, 'id' | 'send' | 'close' | 'maxMessageBytes' | 'maxQueuedBytes'>> {
   /** The cluster names accepted on incoming packets (`null` for no name). Outgoing packets carry the first name. */
   readonly clusters: readonly (string | null)[];
+  /** The largest message that is sent in one packet. */
+  readonly maxWholeBytes: number;
   readonly address: string | null;
   readonly addresses: ReadonlyMap<NodeId, string>;
 }
@@ -108,6 +119,7 @@ export function checkCustomOptions(options: CustomTransportOptions): CheckedOpti
     address: address === undefined ? null : checkAddress('address', address),
     addresses: checkAddresses(id, options.addresses, checkAddress),
     maxMessageBytes: checkNumber('maxMessageBytes', options.maxMessageBytes ?? 8 << 20, { min: 1 }),
+    maxWholeBytes: options.maxMessageBytes ?? MAX_WHOLE_BYTES,
     maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? 16 << 20, { min: 1 }),
   };
 }

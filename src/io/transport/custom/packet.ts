@@ -18,10 +18,7 @@ export interface Packet {
 /** The first byte of a packet without a cluster name. */
 const FORMAT_WITHOUT_CLUSTER = 1;
 
-/**
- * The first byte of a packet with a cluster name. Compatibility: it differs from `FORMAT_WITHOUT_CLUSTER` so that
- * quorate 0.2, which cannot check cluster names, drops these packets.
- */
+/** The first byte of a packet with a cluster name. */
 const FORMAT_WITH_CLUSTER = 2;
 
 const writer = /* @__PURE__ */ new ByteWriter();

@@ -14,6 +14,8 @@ export interface SendFailure {
   /** Whether the failure also occurs in normal operation, as when the peer is down. */
   readonly isExpected: boolean;
   readonly isTooLarge: boolean;
+  /** Whether the failure does not name its cause, which may be the size of the packet. */
+  readonly mayBeTooLarge: boolean;
 }
 
 /** A response of `fetch`, `node:http` or another HTTP client. */
@@ -42,16 +44,23 @@ const SIZE_REMEDY = 'set maxMessageBytes of createTransport 1000 bytes below the
 
 /** The failure of a `send` that threw or rejected. Clients such as axios and got put the response into their error. */
 export function failureOfError(error: unknown): SendFailure {
-  const isTooLarge = responseStatusOf((error as { readonly response?: unknown } | null)?.response) === TOO_LARGE;
+  const status = responseStatusOf((error as { readonly response?: unknown } | null)?.response);
+  const isTooLarge = status === TOO_LARGE;
   const isExpected = isTemporary(error);
-  const defaultRemedy = isExpected ? PEER_REMEDY : `${PEER_REMEDY}; if only large packets fail, set maxMessageBytes`;
-  const remedy = isTooLarge ? SIZE_REMEDY : defaultRemedy;
+  const remedy = isTooLarge ? SIZE_REMEDY : PEER_REMEDY;
   return {
     error,
     problem: { reason: 'unreachable', message: reasonWithCauses(error), remedy },
     isExpected,
     isTooLarge,
+    mayBeTooLarge: typeof status !== 'number',
   };
+}
+
+/** The failure of a `send` whose promise has not settled. */
+export function unsettledFailure(to: NodeId, ms: number): SendFailure {
+  const error = new QuorateError('unreachable', `send has not settled for ${ms} ms for a packet to ${to}`);
+  return { ...failureOfError(error), isExpected: true, mayBeTooLarge: false };
 }
 
 /**
@@ -77,6 +86,7 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
     problem: { reason: isExpected ? 'unreachable' : 'refused', message, remedy },
     isExpected,
     isTooLarge,
+    mayBeTooLarge: false,
   };
 }
 

@@ -86,9 +86,8 @@ export class RecordingTransport implements Transport {
     return channel;
   }
 
-  setAddress(id: NodeId, address: string | null, options?: { readonly stored?: boolean }): void {
-    if (options === undefined) this.#inner.setAddress(id, address);
-    else this.#inner.setAddress(id, address, options);
+  setAddress(id: NodeId, address: string | null): void {
+    this.#inner.setAddress(id, address);
   }
 
   status(): TransportStatus {

@@ -1,0 +1,231 @@
+/**
+ * The send queue for one peer. The carrier behind `send` is usually one queue for all packets, so it gets only a window
+ * of each lane at a time. Each channel has a lane for its large messages and one for the others. So bulk data delays a
+ * heartbeat by a window at most, and cannot take its place in the queue.
+ */
+import { copyBytes } from '../../../base/core/bytes.ts';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { systemClock, systemRandom } from '../../../base/core/system.ts';
+import { reportDrain, type DropReason } from '../../../base/core/transport.ts';
+import { ECHO_CHANNEL, PartSupport, PROBE_CHANNEL } from './part-support.ts';
+import { encodePart, MIN_CHARGED_BYTES, PART_CHANNEL, PART_HEADER_BYTES } from './parts.ts';
+import { MIN_SPLIT_BYTES, type Peer } from './peer.ts';
+import { unsettledFailure, type SendFailure } from './send-failure.ts';
+
+/** How many bytes of a lane the carrier has at a time: 0.2 s on a link of 20 Mbit/s. */
+const WINDOW_BYTES = 512 * 1024;
+/** After this time, a packet whose `send` has not settled stops holding its lane back. */
+const LATE_MS = 2000;
+/** After this time, it counts as lost, and leaves the queue. */
+const LOST_MS = 15_000;
+const CHECK_EVERY_MS = 500;
+
+/** The share of `maxQueuedBytes` that a lane may use even if other lanes have filled the queue. */
+const RESERVED_SHARE = 1 / 16;
+
+/** How often a message is sent again in smaller parts. Each refusal halves their size. */
+const MAX_RETRIES = 12;
+
+export interface OutboxHost {
+  readonly maxQueuedBytes: number;
+  /** The largest message that is sent in one packet, unless the carrier has refused that size. */
+  readonly maxWholeBytes: number;
+  /** Copies the body into a packet, and passes that to `send` in a later microtask. */
+  send(peer: Peer, channel: string, body: Uint8Array): Promise<SendFailure | null>;
+  report(failure: SendFailure): void;
+}
+
+interface Lane {
+  readonly name: string;
+  readonly isLarge: boolean;
+  readonly waiting: Message[];
+  queuedBytes: number;
+  windowBytes: number;
+}
+
+interface Message {
+  readonly channel: string;
+  readonly body: Uint8Array;
+  readonly lane: Lane;
+  readonly retries: number;
+  /** Set once the first part is sent. */
+  id?: number;
+  sentBytes: number;
+  /** The packets whose `send` has not settled, plus one while the message is in `waiting`. */
+  unfinished: number;
+  hasFailed: boolean;
+}
+
+interface PendingPacket {
+  readonly message: Message;
+  readonly bytes: number;
+  readonly sentAt: number;
+}
+
+const chargeOf = (body: Uint8Array): number => Math.max(body.length, MIN_CHARGED_BYTES);
+const isControl = (channel: string): boolean => channel === PROBE_CHANNEL || channel === ECHO_CHANNEL;
+
+export class Outbox {
+  readonly peer: Peer;
+  readonly support: PartSupport;
+  readonly #host: OutboxHost;
+  readonly #lanes = new Map<string, Lane>();
+  /** The packets whose `send` has not settled, oldest first: before `LATE_MS`, and afterwards. */
+  readonly #recent = new Set<PendingPacket>();
+  readonly #late = new Set<PendingPacket>();
+  #cancelCheck: Cancel | undefined;
+  #isClosed = false;
+
+  constructor(peer: Peer, host: OutboxHost) {
+    this.peer = peer;
+    this.#host = host;
+    this.support = new PartSupport(
+      (question) => void this.add(PROBE_CHANNEL, question),
+      () => this.#sendFromAll(),
+    );
+  }
+
+  get #maxWholeBytes(): number {
+    return Math.min(this.#host.maxWholeBytes, this.peer.acceptedBytes);
+  }
+
+  /** Queues a message. The body need only be valid during the call. */
+  add(channel: string, body: Uint8Array, retries = 0): DropReason | null {
+    const { counts } = this.peer;
+    const { maxQueuedBytes } = this.#host;
+    const isLarge = body.length > this.#maxWholeBytes;
+    const name = isLarge ? `${channel} large` : channel;
+    if (counts.queuedBytes >= maxQueuedBytes) this.#expire(); // the timer may be lost, as in Cloudflare Workers
+    let lane = this.#lanes.get(name);
+    const isFull = counts.queuedBytes >= maxQueuedBytes && (lane?.queuedBytes ?? 0) >= maxQueuedBytes * RESERVED_SHARE;
+    if (isFull && retries === 0) return 'queue-full';
+    if (lane === undefined)
+      this.#lanes.set(name, (lane = { name, isLarge, waiting: [], queuedBytes: 0, windowBytes: 0 }));
+    const isKept =
+      body.length > MIN_SPLIT_BYTES || isLarge || lane.windowBytes >= WINDOW_BYTES || lane.waiting.length > 0;
+    const message = {
+      channel,
+      body: isKept ? copyBytes(body) : body,
+      lane,
+      retries,
+      sentBytes: 0,
+      unfinished: 1,
+      hasFailed: false,
+    };
+    lane.queuedBytes += chargeOf(body);
+    counts.queuedBytes += chargeOf(body);
+    lane.waiting.push(message);
+    if (isLarge) this.support.refresh();
+    this.#sendFrom(lane);
+    return null;
+  }
+
+  /** Passes all waiting messages to `send`. */
+  close(): void {
+    this.#isClosed = true;
+    this.support.giveUp();
+    this.#cancelCheck?.();
+  }
+
+  #sendFromAll(): void {
+    for (const lane of this.#lanes.values()) this.#sendFrom(lane);
+  }
+
+  #sendFrom(lane: Lane): void {
+    while (lane.waiting.length > 0 && (lane.windowBytes < WINDOW_BYTES || this.#isClosed)) {
+      const message = lane.waiting[0]!;
+      if (lane.isLarge && message.id === undefined && this.support.isPending) return;
+      if (!message.hasFailed) this.#sendNext(message);
+      if (!message.hasFailed && message.sentBytes < message.body.length) continue;
+      lane.waiting.shift();
+      this.#finish(message);
+    }
+  }
+
+  /** Sends the next part of a message, or all of it. */
+  #sendNext(message: Message): void {
+    const { channel, body, lane, sentBytes: offset } = message;
+    // A peer that never answers gets parts only if whole messages have been refused.
+    const joinsParts = this.support.joinsParts ?? this.peer.acceptedBytes < Infinity;
+    if (message.id === undefined && !(lane.isLarge && joinsParts)) {
+      if (message.retries > 0) return this.#drop(message);
+      message.sentBytes = body.length;
+      return this.#sendPacket(message, channel, body);
+    }
+    const data = body.subarray(offset, offset + Math.max(this.#maxWholeBytes - PART_HEADER_BYTES, 1));
+    message.sentBytes += data.length;
+    const id = (message.id ??= systemRandom());
+    this.#sendPacket(message, PART_CHANNEL, encodePart({ channel, id, messageBytes: body.length, offset, data }));
+  }
+
+  #sendPacket(message: Message, channel: string, body: Uint8Array): void {
+    const packet = { message, bytes: body.length, sentAt: performance.now() };
+    message.unfinished++;
+    message.lane.windowBytes += packet.bytes;
+    this.#recent.add(packet);
+    this.#scheduleCheck();
+    void this.#host.send(this.peer, channel, body).then((failure) => this.#settle(packet, failure));
+  }
+
+  #settle(packet: PendingPacket, failure: SendFailure | null): void {
+    const { message, bytes } = packet;
+    if (failure === null) this.peer.recordSuccess(bytes);
+    if (this.#recent.delete(packet)) message.lane.windowBytes -= bytes;
+    else if (!this.#late.delete(packet)) return; // it has been counted as lost
+    if (failure !== null) this.#fail(packet, failure);
+    this.#finish(message);
+    this.#sendFrom(message.lane);
+  }
+
+  #fail({ message, bytes }: PendingPacket, failure: SendFailure): void {
+    if (this.peer.recordFailure(bytes, failure) && !this.#isClosed) this.#host.report(failure);
+    if (message.channel === PROBE_CHANNEL) this.support.giveUp();
+    if (message.hasFailed) return;
+    // After a temporary error, such as a timeout, the packet may have arrived. Sending it again would duplicate it.
+    const isRefused = bytes > this.#maxWholeBytes && !this.peer.isDown && !failure.isExpected;
+    const canRetry = this.support.joinsParts !== false && message.retries < MAX_RETRIES && !this.#isClosed;
+    if (!isRefused || !canRetry) return this.#drop(message);
+    message.hasFailed = true;
+    this.add(message.channel, message.body, message.retries + 1);
+  }
+
+  #drop(message: Message): void {
+    message.hasFailed = true;
+    if (!isControl(message.channel)) this.peer.counts.dropped++;
+  }
+
+  #finish(message: Message): void {
+    if (--message.unfinished > 0) return;
+    const { peer } = this;
+    const { lane, body } = message;
+    lane.queuedBytes -= chargeOf(body);
+    peer.counts.queuedBytes -= chargeOf(body);
+    if (lane.queuedBytes === 0) this.#lanes.delete(lane.name);
+    reportDrain(peer, peer.isReached ? chargeOf(body) : null);
+  }
+
+  #scheduleCheck(): void {
+    if (this.#isClosed) return;
+    this.#cancelCheck ??= systemClock.after(CHECK_EVERY_MS, () => {
+      this.#cancelCheck = undefined;
+      this.#expire();
+      if (this.#recent.size + this.#late.size > 0) this.#scheduleCheck();
+    });
+  }
+
+  /** A promise of `send` may never settle, as when it waits for an acknowledgement from a peer that is down. */
+  #expire(): void {
+    const now = performance.now();
+    for (const packet of this.#recent) {
+      if (now - packet.sentAt < LATE_MS) break;
+      this.#recent.delete(packet);
+      this.#late.add(packet);
+      packet.message.lane.windowBytes -= packet.bytes;
+    }
+    for (const packet of this.#late) {
+      if (now - packet.sentAt < LOST_MS) break;
+      this.#settle(packet, unsettledFailure(this.peer.id, LOST_MS));
+    }
+    this.#sendFromAll();
+  }
+}

@@ -1,0 +1,187 @@
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { createTransport, type CustomTransportOptions } from '../../../src/entries/transport/custom.ts';
+import { encodePacket, parsePacket } from '../../../src/io/transport/custom/packet.ts';
+import { ECHO_CHANNEL, PROBE_CHANNEL } from '../../../src/io/transport/custom/part-support.ts';
+import { encodePart, PART_CHANNEL, PartCollector } from '../../../src/io/transport/custom/parts.ts';
+import { asPreviousRelease } from './previous-release.ts';
+
+const run = (ms: number): Promise<unknown> => vi.advanceTimersByTimeAsync(ms);
+const bytesOf = (length: number): Buffer => Buffer.alloc(length, 'abcdefghijklm');
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** Two transports. `carry` is the `send` of `a`. */
+function setup(
+  carry: (packet: Uint8Array, deliver: () => void) => unknown = (_, deliver) => deliver(),
+  options: Partial<CustomTransportOptions> = {},
+) {
+  const peer = { isPrevious: false, answers: true };
+  const b = createTransport({ id: 'b', send: (packet) => peer.answers && a.receive(packet) });
+  const deliver = (packet: Uint8Array): void =>
+    peer.isPrevious ? asPreviousRelease(packet, b.receive, a.receive) : b.receive(packet);
+  const a = createTransport({
+    id: 'a',
+    onError() {},
+    send: (packet) => carry(packet, () => deliver(packet)),
+    ...options,
+  });
+  onTestFinished(() => a.close());
+  const received: unknown[] = [];
+  for (const name of ['c', 'other']) b.channel(name).listen({ message: (_, message) => received.push(message) });
+  const send = (message: unknown, channel = 'c') => a.channel(channel).trySend!('b', message);
+  const hasOnly = (message: Buffer): boolean => received.length === 1 && message.equals(received[0] as Uint8Array);
+  return { a, b, peer, received, send, hasOnly };
+}
+
+const REFUSALS: Record<string, () => unknown> = {
+  throws() {
+    throw new Error('max_payload exceeded');
+  },
+  rejects: () => Promise.reject(new Error('too long')),
+  'answers 413': () => ({ status: 413 }),
+};
+
+describe('a large message', () => {
+  it('travels in packets of at most 75 kB, in any order and with duplicates', async () => {
+    const sizes: number[] = [];
+    const { send, hasOnly, a } = setup((packet, deliver) => {
+      setTimeout(() => (deliver(), deliver()), 50 - sizes.length);
+      sizes.push(packet.length);
+    });
+    send(bytesOf(2e6));
+    await run(180);
+    expect([hasOnly(bytesOf(2e6)), Math.max(...sizes) <= 75_000]).toEqual([true, true]);
+    expect(a.status().peers).toMatchObject([{ sent: 1, dropped: 0, queuedBytes: 0 }]);
+  });
+
+  it('travels in one packet if it is within an explicit `maxMessageBytes`', async () => {
+    const carry = vi.fn();
+    setup(carry, { maxMessageBytes: 1e6 }).send(bytesOf(999_000));
+    await run(0);
+    expect(carry).toHaveBeenCalledOnce();
+  });
+
+  describe.each(Object.entries(REFUSALS))('on a carrier that %s above its limit', (_, refuse) => {
+    const limitedTo = (limit: number) => (packet: Uint8Array, deliver: () => void) =>
+      packet.length > limit ? refuse() : deliver();
+
+    it.each([9000, 2e6])('arrives once, in smaller parts (%i bytes)', async (bytes) => {
+      const { send, hasOnly } = setup(limitedTo(8000));
+      send(bytesOf(bytes));
+      await run(0);
+      expect(hasOnly(bytesOf(bytes))).toBe(true);
+    });
+
+    it('arrives even if the peer cannot answer', async () => {
+      const { send, hasOnly, peer } = setup(limitedTo(100_000));
+      peer.answers = false;
+      send(bytesOf(2e6));
+      await run(1000);
+      expect(hasOnly(bytesOf(2e6))).toBe(true);
+    });
+
+    it('is soon refused as `too-large` for a peer on 1.1.0, while small messages arrive', async () => {
+      const { send, received, peer } = setup(limitedTo(100_000));
+      peer.isPrevious = true;
+      const reasons = [];
+      for (let round = 0; round < 5; round++) {
+        reasons.push(send(bytesOf(2e6)));
+        await run(10);
+        send(round);
+        await run(10);
+      }
+      expect([reasons.at(-1), received]).toEqual(['too-large', [0, 1, 2, 3, 4]]);
+    });
+  });
+
+  it('is sent whole to a peer that has been rolled back to 1.1.0', async () => {
+    const { send, received, peer } = setup();
+    send(bytesOf(200_000));
+    await run(2000);
+    peer.isPrevious = true;
+    send(bytesOf(200_000));
+    await run(0);
+    expect(received).toHaveLength(2);
+  });
+
+  it('is passed to `send` before the transport closes', async () => {
+    const { a, send, hasOnly } = setup();
+    send(bytesOf(2e6));
+    await a.close();
+    expect(hasOnly(bytesOf(2e6))).toBe(true);
+  });
+
+  it('leaves the size of later packets unchanged if it fails in an outage', async () => {
+    let [isDown, packets] = [true, 0];
+    const { send } = setup((_, deliver) => (isDown ? Promise.reject(new Error('down')) : (packets++, deliver())));
+    send(bytesOf(50_000));
+    await run(10);
+    isDown = false;
+    send(bytesOf(50_000));
+    await run(10);
+    expect(packets).toBe(1);
+  });
+});
+
+it.each([
+  ['another channel', 60_000, 'other'],
+  ['the same channel, in large messages', 4e6, 'c'],
+])('a heartbeat passes bulk data that fills the queue on %s', async (_, bytes, channel) => {
+  let freeAt = 0;
+  const { send, received } = setup((packet, deliver) => {
+    freeAt = Math.max(freeAt, performance.now()) + packet.length / 2500; // 20 Mbit/s
+    return new Promise((resolve) => setTimeout(() => resolve(deliver()), freeAt - performance.now()));
+  });
+  while (send(bytesOf(bytes), channel) === null);
+  await run(100);
+  while (send(bytesOf(bytes), channel) === null);
+  send('heartbeat');
+  await run(300);
+  expect(received.includes('heartbeat')).toBe(true);
+});
+
+it('packets whose `send` never settles count as lost, and leave the queue', async () => {
+  let isDown = true;
+  const { a, send, received } = setup((_, deliver) => (isDown ? new Promise(() => {}) : deliver()));
+  while (send(1) === null);
+  await run(15_500);
+  expect(a.status().peers).toMatchObject([{ connected: false, queuedBytes: 0 }]);
+  isDown = false;
+  send(2);
+  await run(0);
+  expect(received).toEqual([2]);
+});
+
+it('an address probe of 1.1.0 is echoed', async () => {
+  const send = vi.fn();
+  const body = Uint8Array.of(115, 116);
+  createTransport({ id: 'a', send }).receive(
+    encodePacket({ from: 'b', to: 'a', replyTo: '', channel: PROBE_CHANNEL, body }),
+  );
+  await run(0);
+  expect(parsePacket(send.mock.calls[0]![0])).toMatchObject({ channel: ECHO_CHANNEL, body });
+});
+
+describe('a received part', () => {
+  const part = { channel: 'c', id: 1, messageBytes: 2, offset: 0, data: Uint8Array.of(1) };
+
+  it.each([
+    ['malformed', { offset: 2 }],
+    ['too-large', { messageBytes: 2 ** 40 }],
+  ])('is refused as %s with %j', (reason, change) => {
+    const transport = createTransport({ id: 'a', send() {}, onError() {} });
+    const body = encodePart({ ...part, ...change });
+    transport.receive(encodePacket({ from: 'b', to: 'a', replyTo: '', channel: PART_CHANNEL, body }));
+    expect(transport.status().refused).toEqual({ [reason]: 1 });
+  });
+
+  it('displaces the oldest unfinished message at the limit', () => {
+    const collector = new PartCollector(8192);
+    for (const id of [1, 2, 3]) collector.add('b', { ...part, id });
+    expect([3, 1].map((id) => collector.add('b', { ...part, id, offset: 1 }))).toEqual([
+      Uint8Array.of(1, 1),
+      undefined,
+    ]);
+  });
+});
