@@ -2,6 +2,7 @@ import fs from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
 import { withDescriptor } from '../../../src/io/storage/file/descriptors.ts';
@@ -32,7 +33,7 @@ it.each(['EMFILE', 'ENFILE'])('a journal opens, appends and checkpoints through 
   for (const index of [1, 2]) {
     await using journal = await openFileJournal(options);
     await journal.append([{ group: 'g', index, data: Uint8Array.of(index) }]);
-    await journal.checkpoint('g', ReadableStream.from([Uint8Array.of(index)]), { keepFrom: index, carry: [] });
+    await journal.checkpoint('g', Readable.from([Uint8Array.of(index)]), { keepFrom: index, carry: [] });
   }
   await using journal = await openFileJournal(options);
   expect(journal.groupsWithData()).toEqual(['g']);

@@ -55,6 +55,24 @@ describe('a large message', () => {
     expect(a.status().peers).toMatchObject([{ sent: 1, dropped: 0, queuedBytes: 0 }]);
   });
 
+  it.each([
+    ['silently', () => {}],
+    ['with the status 503', () => ({ status: 503 })],
+  ])('arrives if the carrier loses every fifth packet %s', async (_, lose) => {
+    let count = 0;
+    const { send, hasOnly } = setup((_, deliver) => (++count % 5 === 0 ? lose() : deliver()));
+    send(bytesOf(2e6));
+    await run(2000);
+    expect(hasOnly(bytesOf(2e6))).toBe(true);
+  });
+
+  it('counts as dropped if all its parts fail', async () => {
+    const { a, send } = setup((packet, deliver) => (packet.length > 1000 ? { status: 503 } : deliver()));
+    for (const bytes of [100_000, 2e6]) send(bytesOf(bytes));
+    await run(10);
+    expect(a.status().peers).toMatchObject([{ dropped: 2, queuedBytes: 0 }]);
+  });
+
   it('travels in one packet if it is within an explicit `maxMessageBytes`', async () => {
     const carry = vi.fn();
     setup(carry, { maxMessageBytes: 1e6 }).send(bytesOf(999_000));
@@ -177,7 +195,7 @@ describe('a received part', () => {
   });
 
   it('displaces the oldest unfinished message at the limit', () => {
-    const collector = new PartCollector(8192);
+    const collector = new PartCollector(8192, () => {});
     for (const id of [1, 2, 3]) collector.add('b', { ...part, id });
     expect([3, 1].map((id) => collector.add('b', { ...part, id, offset: 1 }))).toEqual([
       Uint8Array.of(1, 1),

@@ -5,7 +5,13 @@ import { ContextBases } from '../../../src/replication/merge/replica/context-bas
 function comparisonOf(runs: number) {
   const context = emptyContext();
   for (let n = 0; n < runs; n++) addDots(context, `checkout-${n}`, 1);
-  return { type: 'compare', context: encodeContext(context), ranges: new Uint8Array() } as const;
+  return {
+    type: 'compare',
+    context: encodeContext(context),
+    ranges: new Uint8Array(),
+    run: 'a 1',
+    members: 'a b',
+  } as const;
 }
 
 it('a delayed message is not restored from a later base, which would add events to its context', () => {

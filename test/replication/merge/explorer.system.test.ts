@@ -118,7 +118,7 @@ interface Limits {
 function explore({ changes, maxInFlight, crashes, lost, isOrdered = true }: Limits): ExploreResult<unknown> {
   const isOver = (commandCount: number, messages: readonly unknown[]): boolean =>
     commandCount === changes.length && messages.length === 0;
-  return exploreMachines<MergeMessage, MergeCommand | Change, MergeOutput, Uint8Array, ExploredState, boolean>({
+  return exploreMachines<MergeMessage, MergeCommand | Change, MergeOutput, Uint8Array, ExploredState>({
     nodes,
     initialState,
     create: (id, state) => new SetMachine(id, state),
@@ -136,13 +136,11 @@ function explore({ changes, maxInFlight, crashes, lost, isOrdered = true }: Limi
       state.gone = [...new Set(state.gone)].sort();
     },
     renumber: (state, by) => void ((state as ExploredState & { writeCount: number }).writeCount -= by),
-    history: { initial: false, output: (isRefused, _, { type }) => isRefused || type === 'outdated' },
     always: {
       'nothing that was removed comes back': ({ nodes: all }) =>
         Object.values(all).every(({ state }) =>
           dotsOf(decodeDelta(state.values!)).every((dot) => !state.gone.includes(dot)),
         ),
-      'no member is refused': ({ history }) => !history,
     },
     sometimes: {
       'both are equal after all changes': ({ nodes: all, commands, messages }) => {

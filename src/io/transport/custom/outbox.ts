@@ -8,7 +8,15 @@ import type { Cancel } from '../../../base/core/clock.ts';
 import { systemClock, systemRandom } from '../../../base/core/system.ts';
 import { reportDrain, type DropReason } from '../../../base/core/transport.ts';
 import { ECHO_CHANNEL, PartSupport, PROBE_CHANNEL } from './part-support.ts';
-import { encodePart, MIN_CHARGED_BYTES, PART_CHANNEL, PART_HEADER_BYTES } from './parts.ts';
+import {
+  encodePart,
+  LOST_MS,
+  MIN_CHARGED_BYTES,
+  MISSING_CHANNEL,
+  parseMissing,
+  PART_CHANNEL,
+  PART_HEADER_BYTES,
+} from './parts.ts';
 import { MIN_SPLIT_BYTES, type Peer } from './peer.ts';
 import { unsettledFailure, type SendFailure } from './send-failure.ts';
 
@@ -16,8 +24,6 @@ import { unsettledFailure, type SendFailure } from './send-failure.ts';
 const WINDOW_BYTES = 512 * 1024;
 /** After this time, a packet whose `send` has not settled stops holding its lane back. */
 const LATE_MS = 2000;
-/** After this time, it counts as lost, and leaves the queue. */
-const LOST_MS = 15_000;
 const CHECK_EVERY_MS = 500;
 
 /** The share of `maxQueuedBytes` that a lane may use even if other lanes have filled the queue. */
@@ -25,6 +31,12 @@ const RESERVED_SHARE = 1 / 16;
 
 /** How often a message is sent again in smaller parts. Each refusal halves their size. */
 const MAX_RETRIES = 12;
+
+/** After this many of its parts have failed in a row, the rest of a message is not sent. */
+const MAX_FAILED_PARTS = 8;
+
+/** The channels of the transport's own packets, which the counters leave out. */
+const OWN_CHANNELS = [PROBE_CHANNEL, ECHO_CHANNEL, PART_CHANNEL, MISSING_CHANNEL];
 
 export interface OutboxHost {
   readonly maxQueuedBytes: number;
@@ -49,7 +61,7 @@ interface Message {
   readonly lane: Lane;
   readonly retries: number;
   /** Set once the first part is sent. */
-  id?: number;
+  split?: { readonly id: number; readonly partBytes: number; failures: number; hasSent: boolean };
   sentBytes: number;
   /** The packets whose `send` has not settled, plus one while the message is in `waiting`. */
   unfinished: number;
@@ -63,7 +75,11 @@ interface PendingPacket {
 }
 
 const chargeOf = (body: Uint8Array): number => Math.max(body.length, MIN_CHARGED_BYTES);
-const isControl = (channel: string): boolean => channel === PROBE_CHANNEL || channel === ECHO_CHANNEL;
+
+function partOf({ channel, body, split }: Message, offset: number): Uint8Array {
+  const data = body.subarray(offset, offset + split!.partBytes);
+  return encodePart({ channel, id: split!.id, messageBytes: body.length, offset, data });
+}
 
 export class Outbox {
   readonly peer: Peer;
@@ -73,6 +89,9 @@ export class Outbox {
   /** The packets whose `send` has not settled, oldest first: before `LATE_MS`, and afterwards. */
   readonly #recent = new Set<PendingPacket>();
   readonly #late = new Set<PendingPacket>();
+  /** The split messages that have left the queue, oldest first, in case the peer lacks parts of them. */
+  readonly #kept = new Map<number, { readonly message: Message; readonly at: number }>();
+  #keptBytes = 0;
   #cancelCheck: Cancel | undefined;
   #isClosed = false;
 
@@ -120,11 +139,26 @@ export class Outbox {
     return null;
   }
 
+  /** Sends again the parts that the peer asks for, up to a window of them. */
+  resend(request: Uint8Array): void {
+    const { id = -1, gaps = [] } = parseMissing(request) ?? {};
+    const message = this.#kept.get(id)?.message;
+    if (message === undefined) return;
+    const { partBytes } = message.split!;
+    let budget = WINDOW_BYTES;
+    for (let offset = 0; offset < message.body.length && budget > 0; offset += partBytes) {
+      if (!gaps.some(([start, end]) => start <= offset && offset < end)) continue;
+      this.add(PART_CHANNEL, partOf(message, offset));
+      budget -= partBytes;
+    }
+  }
+
   /** Passes all waiting messages to `send`. */
   close(): void {
     this.#isClosed = true;
     this.support.giveUp();
     this.#cancelCheck?.();
+    this.#forget(Infinity);
   }
 
   #sendFromAll(): void {
@@ -134,7 +168,7 @@ export class Outbox {
   #sendFrom(lane: Lane): void {
     while (lane.waiting.length > 0 && (lane.windowBytes < WINDOW_BYTES || this.#isClosed)) {
       const message = lane.waiting[0]!;
-      if (lane.isLarge && message.id === undefined && this.support.isPending) return;
+      if (lane.isLarge && message.split === undefined && this.support.isPending) return;
       if (!message.hasFailed) this.#sendNext(message);
       if (!message.hasFailed && message.sentBytes < message.body.length) continue;
       lane.waiting.shift();
@@ -147,15 +181,15 @@ export class Outbox {
     const { channel, body, lane, sentBytes: offset } = message;
     // A peer that never answers gets parts only if whole messages have been refused.
     const joinsParts = this.support.joinsParts ?? this.peer.acceptedBytes < Infinity;
-    if (message.id === undefined && !(lane.isLarge && joinsParts)) {
+    if (message.split === undefined && !(lane.isLarge && joinsParts)) {
       if (message.retries > 0) return this.#drop(message);
       message.sentBytes = body.length;
       return this.#sendPacket(message, channel, body);
     }
-    const data = body.subarray(offset, offset + Math.max(this.#maxWholeBytes - PART_HEADER_BYTES, 1));
-    message.sentBytes += data.length;
-    const id = (message.id ??= systemRandom());
-    this.#sendPacket(message, PART_CHANNEL, encodePart({ channel, id, messageBytes: body.length, offset, data }));
+    const partBytes = Math.max(this.#maxWholeBytes - PART_HEADER_BYTES, 1);
+    message.split ??= { id: systemRandom(), partBytes, failures: 0, hasSent: false };
+    message.sentBytes += message.split.partBytes;
+    this.#sendPacket(message, PART_CHANNEL, partOf(message, offset));
   }
 
   #sendPacket(message: Message, channel: string, body: Uint8Array): void {
@@ -173,6 +207,7 @@ export class Outbox {
     if (this.#recent.delete(packet)) message.lane.windowBytes -= bytes;
     else if (!this.#late.delete(packet)) return; // it has been counted as lost
     if (failure !== null) this.#fail(packet, failure);
+    else if (message.split !== undefined) Object.assign(message.split, { failures: 0, hasSent: true });
     this.#finish(message);
     this.#sendFrom(message.lane);
   }
@@ -184,24 +219,43 @@ export class Outbox {
     // After a temporary error, such as a timeout, the packet may have arrived. Sending it again would duplicate it.
     const isRefused = bytes > this.#maxWholeBytes && !this.peer.isDown && !failure.isExpected;
     const canRetry = this.support.joinsParts !== false && message.retries < MAX_RETRIES && !this.#isClosed;
-    if (!isRefused || !canRetry) return this.#drop(message);
-    message.hasFailed = true;
-    this.add(message.channel, message.body, message.retries + 1);
+    if (isRefused && canRetry) {
+      message.hasFailed = true;
+      this.add(message.channel, message.body, message.retries + 1);
+    } else if (message.split === undefined || ++message.split.failures >= MAX_FAILED_PARTS) this.#drop(message);
   }
 
   #drop(message: Message): void {
     message.hasFailed = true;
-    if (!isControl(message.channel)) this.peer.counts.dropped++;
+    if (!OWN_CHANNELS.includes(message.channel)) this.peer.counts.dropped++;
   }
 
   #finish(message: Message): void {
     if (--message.unfinished > 0) return;
     const { peer } = this;
     const { lane, body } = message;
+    if (message.split !== undefined && !message.hasFailed) this.#keep(message);
     lane.queuedBytes -= chargeOf(body);
     peer.counts.queuedBytes -= chargeOf(body);
     if (lane.queuedBytes === 0) this.#lanes.delete(lane.name);
     reportDrain(peer, peer.isReached ? chargeOf(body) : null);
+  }
+
+  #keep(message: Message): void {
+    const { id, hasSent } = message.split!;
+    if (!hasSent) return this.#drop(message);
+    const at = performance.now();
+    this.#kept.set(id, { message, at });
+    this.#keptBytes += message.body.length;
+    this.#forget(this.#isClosed ? Infinity : at);
+  }
+
+  #forget(now: number): void {
+    for (const [id, { message, at }] of this.#kept) {
+      if (now - at < LOST_MS && this.#keptBytes <= this.#host.maxQueuedBytes) return;
+      this.#kept.delete(id);
+      this.#keptBytes -= message.body.length;
+    }
   }
 
   #scheduleCheck(): void {
@@ -209,7 +263,7 @@ export class Outbox {
     this.#cancelCheck ??= systemClock.after(CHECK_EVERY_MS, () => {
       this.#cancelCheck = undefined;
       this.#expire();
-      if (this.#recent.size + this.#late.size > 0) this.#scheduleCheck();
+      if (this.#recent.size + this.#late.size + this.#kept.size > 0) this.#scheduleCheck();
     });
   }
 
@@ -226,6 +280,7 @@ export class Outbox {
       if (now - packet.sentAt < LOST_MS) break;
       this.#settle(packet, unsettledFailure(this.peer.id, LOST_MS));
     }
+    this.#forget(now);
     this.#sendFromAll();
   }
 }

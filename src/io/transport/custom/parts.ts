@@ -1,12 +1,23 @@
 /** Splits a large message into parts that each fit into a packet, and joins them again. */
 import { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
 import { LinkedMap } from '../../../base/collections/linked-map.ts';
+import type { Cancel } from '../../../base/core/clock.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { isCount } from '../../../base/core/parsing.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { PROBLEM_RETENTION_MS } from './dropped-packets.ts';
 
 /** The channel of the packets that carry parts. */
 export const PART_CHANNEL = 'quorate.part';
+
+/** The channel on which a receiver asks for lost parts. Otherwise a lossy carrier would rarely deliver all of them. */
+export const MISSING_CHANNEL = 'quorate.missing';
+
+/** How long a packet may be under way. After that it counts as lost, and both sides forget its message. */
+export const LOST_MS = 15_000;
+
+/** How long the receiver waits for the next part before it asks. The time doubles with each request for a message. */
+const ASK_AFTER_MS = 200;
+const MAX_GAPS = 64;
 
 /** An upper bound on what a part adds to its data. */
 export const PART_HEADER_BYTES = 100;
@@ -53,31 +64,63 @@ export function parsePart(body: Uint8Array): Part | null {
   }
 }
 
-interface Unfinished {
+/** Parses a request for lost parts: a message's id, and the start and end of each gap. `null` if it is malformed. */
+export function parseMissing(body: Uint8Array): { id: number; gaps: [start: number, end: number][] } | null {
+  const reader = new ByteReader(body);
+  try {
+    const missing = { id: reader.number(), gaps: [] as [number, number][] };
+    while (reader.left > 0 && missing.gaps.length < MAX_GAPS) missing.gaps.push([reader.number(), reader.number()]);
+    return missing;
+  } catch {
+    return null;
+  }
+}
+
+function encodeMissing({ id, parts, messageBytes }: Unfinished): Uint8Array {
+  const gaps: [number, number][] = [];
+  let end = 0;
+  for (const offset of [...parts.keys(), messageBytes].sort((a, b) => a - b)) {
+    if (offset > end) gaps.push([end, offset]);
+    end = offset + (parts.get(offset)?.length ?? 0);
+  }
+  writer.begin();
+  for (const number of [id, ...gaps.slice(0, MAX_GAPS).flat()]) writer.number(number);
+  return writer.written().slice();
+}
+
+interface Unfinished extends Pick<Part, 'id' | 'messageBytes'> {
   readonly key: string;
+  readonly from: NodeId;
   /** The data that has arrived, by offset. */
   readonly parts: Map<number, Uint8Array>;
   bytes: number;
   chargedBytes: number;
   lastAt: number;
+  askAfterMs: number;
 }
 
-/** Collects parts in any order. A message whose parts stop arriving is dropped, like any other lost message. */
+/** Collects parts in any order, and asks for those that do not arrive. */
 export class PartCollector {
   readonly #maxBytes: number;
   /** The least recently continued message first. */
   readonly #messages = new LinkedMap<string, Unfinished>();
+  readonly #ask: (to: NodeId, request: Uint8Array) => void;
   #bytes = 0;
+  #cancelCheck: Cancel | undefined;
 
   /** @param maxBytes - the limit for all unfinished messages together */
-  constructor(maxBytes: number) {
+  constructor(maxBytes: number, ask: (to: NodeId, request: Uint8Array) => void) {
+    this.#ask = ask;
     this.#maxBytes = maxBytes;
   }
 
   /** Returns the message if this part completes it. */
   add(from: NodeId, { channel, id, messageBytes, offset, data }: Part): Uint8Array | undefined {
     const key = `${from} ${channel} ${id} ${messageBytes}`;
-    const message = this.#messages.use(key) ?? { key, parts: new Map(), bytes: 0, chargedBytes: 0, lastAt: 0 };
+    const message = this.#messages.use(key) ?? {
+      ...{ key, from, id, messageBytes, parts: new Map<number, Uint8Array>() },
+      ...{ bytes: 0, chargedBytes: 0, lastAt: 0, askAfterMs: ASK_AFTER_MS },
+    };
     if (message.parts.has(offset)) return undefined;
     if (message.parts.size === 0) this.#messages.set(key, message);
     const charge = Math.max(data.length, MIN_CHARGED_BYTES);
@@ -88,15 +131,36 @@ export class PartCollector {
     this.#bytes += charge;
     if (message.bytes >= messageBytes) this.#remove(message);
     this.#evict(message.lastAt);
+    this.#scheduleCheck();
     if (message.bytes !== messageBytes) return undefined;
     const whole = new Uint8Array(messageBytes);
     for (const [at, bytes] of message.parts) whole.set(bytes, at);
     return whole;
   }
 
+  close(): void {
+    this.#cancelCheck?.();
+    this.#evict(Infinity);
+  }
+
+  #scheduleCheck(): void {
+    if (this.#messages.size === 0) return;
+    this.#cancelCheck ??= systemClock.after(ASK_AFTER_MS / 2, () => {
+      const now = performance.now();
+      this.#cancelCheck = undefined;
+      this.#evict(now);
+      for (const message of this.#messages.values()) {
+        if (now - message.lastAt < message.askAfterMs) continue;
+        message.askAfterMs *= 2;
+        this.#ask(message.from, encodeMissing(message));
+      }
+      this.#scheduleCheck();
+    });
+  }
+
   #evict(now: number): void {
     for (let oldest; (oldest = this.#messages.first); this.#remove(oldest))
-      if (this.#bytes <= this.#maxBytes && now - oldest.lastAt < PROBLEM_RETENTION_MS) return;
+      if (this.#bytes <= this.#maxBytes && now - oldest.lastAt < LOST_MS) return;
   }
 
   #remove({ key, chargedBytes }: Unfinished): void {
