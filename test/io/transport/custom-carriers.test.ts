@@ -66,6 +66,14 @@ describe('a large message', () => {
     expect(hasOnly(bytesOf(2e6))).toBe(true);
   });
 
+  it('arrives only once if a part that was asked for again was merely late', async () => {
+    let count = 0;
+    const { send, hasOnly } = setup((_, deliver) => (++count === 2 ? void setTimeout(deliver, 1000) : deliver()));
+    send(bytesOf(100_000));
+    await run(5000);
+    expect(hasOnly(bytesOf(100_000))).toBe(true);
+  });
+
   it('counts as dropped if all its parts fail', async () => {
     const { a, send } = setup((packet, deliver) => (packet.length > 1000 ? { status: 503 } : deliver()));
     for (const bytes of [100_000, 2e6]) send(bytesOf(bytes));

@@ -1,5 +1,6 @@
 /** Splits a large message into parts that each fit into a packet, and joins them again. */
 import { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
+import { evictOldest } from '../../../base/collections/evict.ts';
 import { LinkedMap } from '../../../base/collections/linked-map.ts';
 import type { Cancel } from '../../../base/core/clock.ts';
 import { systemClock } from '../../../base/core/system.ts';
@@ -18,6 +19,8 @@ export const LOST_MS = 15_000;
 /** How long the receiver waits for the next part before it asks. The time doubles with each request for a message. */
 const ASK_AFTER_MS = 200;
 const MAX_GAPS = 64;
+/** How many complete messages are remembered. */
+const MAX_FINISHED = 4096;
 
 /** An upper bound on what a part adds to its data. */
 export const PART_HEADER_BYTES = 100;
@@ -104,6 +107,8 @@ export class PartCollector {
   readonly #maxBytes: number;
   /** The least recently continued message first. */
   readonly #messages = new LinkedMap<string, Unfinished>();
+  /** Without these keys, a late part would begin its message again, and the message would be delivered twice. */
+  readonly #finished = new Set<string>();
   readonly #ask: (to: NodeId, request: Uint8Array) => void;
   #bytes = 0;
   #cancelCheck: Cancel | undefined;
@@ -117,6 +122,7 @@ export class PartCollector {
   /** Returns the message if this part completes it. */
   add(from: NodeId, { channel, id, messageBytes, offset, data }: Part): Uint8Array | undefined {
     const key = `${from} ${channel} ${id} ${messageBytes}`;
+    if (this.#finished.has(key)) return undefined;
     const message = this.#messages.use(key) ?? {
       ...{ key, from, id, messageBytes, parts: new Map<number, Uint8Array>() },
       ...{ bytes: 0, chargedBytes: 0, lastAt: 0, askAfterMs: ASK_AFTER_MS },
@@ -133,6 +139,7 @@ export class PartCollector {
     this.#evict(message.lastAt);
     this.#scheduleCheck();
     if (message.bytes !== messageBytes) return undefined;
+    evictOldest(this.#finished.add(key), MAX_FINISHED);
     const whole = new Uint8Array(messageBytes);
     for (const [at, bytes] of message.parts) whole.set(bytes, at);
     return whole;
