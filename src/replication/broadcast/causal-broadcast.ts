@@ -106,8 +106,8 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   /** How many values `send` has accepted. */
   #sentCount = 0;
   #closed: Promise<void> | undefined;
-  /** The sequence number of the last local value that was reported as too large. */
-  #lastTooLarge = 0;
+  /** The sequence numbers of the last consecutive local values that were reported as too large. */
+  #tooLarge = { first: 0, last: 0 };
 
   /**
    * @throws InvalidOptionError
@@ -239,11 +239,11 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     const startedAt = this.#clock.now();
     const exchange = (): void => this.#driver.command({ type: 'exchange' });
     const isConfirmed = (): boolean => {
-      const { confirmations } = this.#machine;
       if (this.#machine.sentCount < this.#sentCount) return false;
       const { id, seen } = this.#machine.state();
       // If the last value was too large to send, no peer can acknowledge it, and its loss has already been reported.
-      if (seen[id] === this.#lastTooLarge) return true;
+      const { first, last } = this.#tooLarge;
+      const confirmations = this.#machine.confirmationsOf(seen[id] === last ? first - 1 : seen[id]!);
       if (!confirmations.includes(false)) return true;
       return confirmations.includes(true) && this.#clock.now() - startedAt >= CONFIRM_ALL_MS;
     };
@@ -273,8 +273,9 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   }
 
   #reportTooLarge(to: NodeId, sequence: number): void {
-    if (sequence <= this.#lastTooLarge) return;
-    this.#lastTooLarge = sequence;
+    const { first, last } = this.#tooLarge;
+    if (sequence <= last) return;
+    this.#tooLarge = { first: sequence === last + 1 && last > 0 ? first : sequence, last: sequence };
     const remedy = 'send smaller values, or raise maxFrameBytes or maxMessageBytes of the transport';
     this.#report(new QuorateError('too-large', `a value does not fit into a message to ${to}; ${remedy}`));
   }

@@ -60,11 +60,11 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
     this.#onStep = onStep;
   }
 
-  /** For each peer that should get this member's last value, whether it has confirmed that value. */
-  get confirmations(): boolean[] {
-    const { id, peers, seen } = this.state();
-    const receivers = Object.values(peers).filter(({ first }) => first <= seen[id]!);
-    return receivers.map(({ known }) => (known[id] ?? 0) >= seen[id]!);
+  /** For each peer that should get this member's value with this sequence number, whether it has confirmed that value. */
+  confirmationsOf(sequence: number): boolean[] {
+    const { id, peers } = this.state();
+    const receivers = Object.values(peers).filter(({ first }) => first <= sequence);
+    return receivers.map(({ known }) => (known[id] ?? 0) >= sequence);
   }
 
   override step(input: Input<BroadcastMessage, GroupCommand>, now: number): void {

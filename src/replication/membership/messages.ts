@@ -150,7 +150,7 @@ export function eventKey({ run, time }: Pick<GroupEvent, 'run' | 'time'>): strin
 
 /**
  * Packs a message for sending. It uses arrays instead of objects, which halves the size. New fields are added at the
- * end, and older versions ignore them.
+ * end, so that a member that does not know them ignores them.
  *
  * @group Inner
  */

@@ -171,7 +171,6 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
         if (statements !== undefined) statements.connection.isWatched = true;
         this.#checkStillPrimary(route);
         const result = await work(query, route.node as Name);
-        if (failure !== undefined) throw failure;
         this.#checkStillPrimary(route);
         isCommitting = true;
         return result;
@@ -242,7 +241,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     const onConnection = (query: Query, discard: () => void): Promise<Result> =>
       new Promise((resolve, reject) => {
         if (failure !== undefined) throw failure;
-        dropConnection = () => (discard(), reject(failure));
+        dropConnection = () => (discard(), reject(failure!));
         const guarded: Query = (...statement) =>
           failure === undefined ? query(...statement) : Promise.reject(failure);
         Promise.resolve(work(guarded)).then(resolve, reject);

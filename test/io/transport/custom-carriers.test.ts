@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { systemClock } from '../../../src/entries/core.ts';
 import { createTransport, type CustomTransportOptions } from '../../../src/entries/transport/custom.ts';
 import { encodePacket, parsePacket } from '../../../src/io/transport/custom/packet.ts';
 import { ECHO_CHANNEL, PROBE_CHANNEL } from '../../../src/io/transport/custom/part-support.ts';
@@ -46,7 +47,7 @@ describe('a large message', () => {
   it('travels in packets of at most 75 kB, in any order and with duplicates', async () => {
     const sizes: number[] = [];
     const { send, hasOnly, a } = setup((packet, deliver) => {
-      setTimeout(() => (deliver(), deliver()), 50 - sizes.length);
+      systemClock.after(50 - sizes.length, () => (deliver(), deliver()));
       sizes.push(packet.length);
     });
     send(bytesOf(2e6));
@@ -68,7 +69,9 @@ describe('a large message', () => {
 
   it('arrives only once if a part that was asked for again was merely late', async () => {
     let count = 0;
-    const { send, hasOnly } = setup((_, deliver) => (++count === 2 ? void setTimeout(deliver, 1000) : deliver()));
+    const { send, hasOnly } = setup((_, deliver) =>
+      ++count === 2 ? void systemClock.after(1000, deliver) : deliver(),
+    );
     send(bytesOf(100_000));
     await run(5000);
     expect(hasOnly(bytesOf(100_000))).toBe(true);
@@ -157,7 +160,7 @@ it.each([
   let freeAt = 0;
   const { send, received } = setup((packet, deliver) => {
     freeAt = Math.max(freeAt, performance.now()) + packet.length / 2500; // 20 Mbit/s
-    return new Promise((resolve) => setTimeout(() => resolve(deliver()), freeAt - performance.now()));
+    return new Promise((resolve) => systemClock.after(freeAt - performance.now(), () => resolve(deliver())));
   });
   while (send(bytesOf(bytes), channel) === null);
   await run(100);

@@ -78,7 +78,7 @@ describe('a small maxMessageBytes', () => {
     const onError = vi.fn();
     const transport = createTransport({ id: 'a', send() {}, maxMessageBytes: 1000 });
     const broadcast = new CausalBroadcast({ transport, members: ids, onError });
-    for (const length of [2000, 10, 3000]) broadcast.send('x'.repeat(length));
+    for (const length of [2000, 3000]) broadcast.send('x'.repeat(length));
     await broadcast.close();
     expect(onError.mock.calls.map(([{ code }]) => code)).toEqual(['too-large', 'too-large']);
   });

@@ -1,6 +1,7 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { CausalBroadcast } from 'quorate/clock/broadcast';
 import { VirtualClock } from 'quorate/testing';
+import { createTransport } from 'quorate/transport/custom';
 import { MemoryNetwork } from 'quorate/transport/memory';
 
 /** Opens `a` and `b` on a network whose queues are shorter than a burst. */
@@ -57,4 +58,14 @@ it.each([
   const { a } = setup(['a']);
   for (let count = 0; count < accepted; count++) a.send(value);
   expect(() => a.send(value)).toThrow(expect.objectContaining({ code: 'overloaded' }));
+});
+
+it('`close` waits for an earlier value although the last one was too large', async () => {
+  const clock = new VirtualClock();
+  const onError = vi.fn();
+  const transport = createTransport({ id: 'a', send() {}, maxMessageBytes: 1000 });
+  const a = new CausalBroadcast({ transport, members: ['a', 'b'], clock, onError });
+  for (const length of [10, 2000]) a.send('x'.repeat(length));
+  await Promise.all([a.close(), clock.run(5000)]);
+  expect(onError.mock.calls).toMatchObject([[{ code: 'too-large' }], [{ code: 'unreachable' }]]);
 });

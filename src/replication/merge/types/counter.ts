@@ -15,7 +15,9 @@ import { decodeValue, type MergeType, type Site } from './type.ts';
  *
  * A subtotal may absorb the subtotals of ended processes. It lists them in `absorbed`, so that a concurrent deletion
  * still applies. `replica/counter-takeover.ts` ensures that each is absorbed only once. Stored format: versions up to
- * 0.3.0 did not. The list has only the last generation, so a subtotal also names the `origins` of its amounts, with which
+ * 0.3.0 did not.
+ *
+ * The list has only the last generation, so a subtotal also names the `origins` of its amounts. With them,
  * `replica/early-deletions.ts` applies the deletions of a replica that is further behind.
  */
 
