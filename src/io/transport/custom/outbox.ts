@@ -42,8 +42,8 @@ export interface OutboxHost {
   readonly maxQueuedBytes: number;
   /** The largest message that is sent in one packet, unless the carrier has refused that size. */
   readonly maxWholeBytes: number;
-  /** Copies the body into a packet, and passes that to `send` in a later microtask. */
-  send(peer: Peer, channel: string, body: Uint8Array): Promise<SendFailure | null>;
+  /** Copies the body into a packet, and passes that to `send` in a later microtask. Calls `settle` afterwards. */
+  send(peer: Peer, channel: string, body: Uint8Array, settle: (failure: SendFailure | null) => void): void;
   report(failure: SendFailure): void;
 }
 
@@ -198,7 +198,7 @@ export class Outbox {
     message.lane.windowBytes += packet.bytes;
     this.#recent.add(packet);
     this.#scheduleCheck();
-    void this.#host.send(this.peer, channel, body).then((failure) => this.#settle(packet, failure));
+    this.#host.send(this.peer, channel, body, (failure) => this.#settle(packet, failure));
   }
 
   #settle(packet: PendingPacket, failure: SendFailure | null): void {
