@@ -1,7 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { FEATURES } from '../../base/core/features.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import type { Transport } from '../../base/core/transport.ts';
@@ -49,13 +48,6 @@ export interface MemoryTransportOptions {
    * @defaultValue none
    */
   readonly maxMessageBytes?: number;
-  /**
-   * The features that this node announces to peers. For testing clusters with mixed versions. See `features` of
-   * `PeerStatus`.
-   *
-   * @defaultValue all features of this version of the library
-   */
-  readonly features?: readonly string[];
 }
 
 /**
@@ -105,7 +97,7 @@ export class MemoryNetwork {
    */
   transport(id: NodeId, options: MemoryTransportOptions = {}): Transport {
     checkNodeId('id', id);
-    const { maxMessageBytes, features = FEATURES } = checkOptionKeys('transport', options, 'maxMessageBytes features');
+    const { maxMessageBytes } = checkOptionKeys('transport', options, 'maxMessageBytes');
     if (maxMessageBytes !== undefined) checkNumber('maxMessageBytes', maxMessageBytes, { min: 1 });
     if (maxMessageBytes !== undefined && this.#core.codec === null) {
       throw new InvalidOptionError('codec', undefined, 'set on the network when a node has maxMessageBytes');
@@ -114,7 +106,7 @@ export class MemoryNetwork {
       const remedy = 'close that transport first';
       throw new QuorateError('address-in-use', `node ${id} has an open transport on this network; ${remedy}`);
     }
-    const node = new MemoryNode(id, this.#core, maxMessageBytes ?? Number.POSITIVE_INFINITY, features);
+    const node = new MemoryNode(id, this.#core, maxMessageBytes ?? Number.POSITIVE_INFINITY);
     this.#nodes.set(id, node);
     for (const other of this.#nodes.keys()) if (other !== id) this.#notifyBoth(id, other);
     return node;

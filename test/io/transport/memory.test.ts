@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { FEATURES } from '../../../src/base/core/features.ts';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { type Transport } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -163,16 +162,15 @@ describe('MemoryNetwork', () => {
     expect(a.channel('c').send('b', 1)).toBe(false);
   });
 
-  it('supports per-node message size limits and features', () => {
+  it('supports per-node message size limits', () => {
     const network = new MemoryNetwork({ codec: messagePackCodec() });
-    const [a, b] = [network.transport('a'), network.transport('b', { maxMessageBytes: 100, features: [] })];
+    const [a, b] = [network.transport('a'), network.transport('b', { maxMessageBytes: 100 })];
     const [fromA, fromB] = [a.channel('c'), b.channel('c')];
     expect([fromA.maxBytesTo!('b'), fromB.maxBytesTo!('a')]).toEqual([100, 100]);
     expect([fromA.supports.maxBytes, fromB.supports.maxBytes]).toEqual([Infinity, 100]);
     expect(fromA.trySend!('b', new Uint8Array(98))).toBeNull(); // with two bytes of header
     expect(fromA.trySend!('b', new Uint8Array(99))).toBe('too-large');
-    expect(a.status().peers).toMatchObject([{ id: 'b', features: [], sent: 1, dropped: 1 }]);
-    expect(b.status().peers).toMatchObject([{ id: 'a', features: FEATURES }]);
+    expect(a.status().peers).toMatchObject([{ id: 'b', sent: 1, dropped: 1 }]);
     expect(() => new MemoryNetwork().transport('a', { maxMessageBytes: 100 })).toThrow('codec is undefined');
   });
 

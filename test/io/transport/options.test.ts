@@ -35,7 +35,7 @@ it('a transport refuses misspelled keys in its `listen`, `tls` and channel optio
     await expect(open({ ...options, listen: { ...listen, ...{ hots: 'a' } } })).rejects.toThrow('did you mean host?');
   const tls = { ca: [], clientCertificate: false };
   await expect(openTcpTransport({ ...options, tls })).rejects.toThrow('did you mean clientCertificates?');
-  expect(() => new MemoryNetwork().transport('a', { feature: [] } as object)).toThrow('did you mean features?');
+  expect(() => new MemoryNetwork().transport('a', { maxMessageByte: 1 } as object)).toThrow('did you mean');
   expect(() => new MemoryNetwork().transport('a').channel('c', { streams: true } as object)).toThrow('mean stream?');
 });
 

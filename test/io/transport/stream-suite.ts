@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { FEATURES } from '../../../src/base/core/features.ts';
+import { FEATURES } from '../../../src/io/transport/features.ts';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { type QuorateError } from '../../../src/entries/core.ts';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';

@@ -47,17 +47,15 @@ class MemoryChannel extends LocalChannel {
 export class MemoryNode implements Transport, ChannelHost {
   readonly id: NodeId;
   readonly maxMessageBytes: number;
-  readonly features: readonly string[];
   readonly #network: MemoryNetworkCore;
   readonly channels: Channels<MemoryChannel>;
   /** All other nodes on the network. */
   readonly #peers = new Map<NodeId, MemoryPeer>();
   readonly #refused = new Counters();
 
-  constructor(id: NodeId, network: MemoryNetworkCore, maxMessageBytes: number, features: readonly string[]) {
+  constructor(id: NodeId, network: MemoryNetworkCore, maxMessageBytes: number) {
     this.id = id;
     this.maxMessageBytes = maxMessageBytes;
-    this.features = features;
     this.#network = network;
     const supports = { ordered: true, maxBytes: maxMessageBytes };
     this.channels = new Channels(this.#refused, (name) => new MemoryChannel(name, supports, this));
@@ -181,16 +179,6 @@ export class MemoryNode implements Transport, ChannelHost {
 
   #peerStatus(id: NodeId, peer: MemoryPeer): PeerStatus {
     const { sent, received, dropped, outbox } = peer;
-    const node = this.#network.nodes.get(id);
-    const featureFields = node === undefined ? {} : { features: [...node.features] };
-    return {
-      id,
-      connected: this.#isLinked(id),
-      ...featureFields,
-      sent,
-      received,
-      dropped,
-      queuedBytes: outbox.queuedBytes,
-    };
+    return { id, connected: this.#isLinked(id), sent, received, dropped, queuedBytes: outbox.queuedBytes };
   }
 }

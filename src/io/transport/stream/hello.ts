@@ -1,8 +1,8 @@
 /** Encodes and parses the frames of the connection handshake. */
 import { messagePackCodec } from '../../../base/codec/messagepack.ts';
 import { MalformedError } from '../../../base/core/errors.ts';
-import { FEATURES } from '../../../base/core/features.ts';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { FEATURES } from '../features.ts';
 import type { StreamRefusal } from './byte-stream.ts';
 import type { RefusalReason } from './refusal.ts';
 

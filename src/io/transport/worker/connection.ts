@@ -3,11 +3,11 @@
  * Messages are then batched into packets, which the receiver acknowledges, because ports have no backpressure of their
  * own.
  */
-import { FEATURES } from '../../../base/core/features.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { reportDrain, type DropReason, type PeerStatus } from '../../../base/core/transport.ts';
 import { encoder } from '../../../base/core/utf8.ts';
 import { inMicrotask } from '../../../base/core/microtask.ts';
+import { FEATURES } from '../features.ts';
 import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.ts';
 import { encodeHello, findMismatch, parseHello, PROTOCOL_VERSION, type Hello } from './hello.ts';
 import { openPort, type MessagePortLike, type OpenPort } from './message-port.ts';
