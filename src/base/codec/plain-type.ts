@@ -12,7 +12,7 @@ export type Plain<V> = { probe: true } extends PlainTest<V> ? V : PlainParts<V>;
 export type PlainInput<V> = { probe: true } extends PlainTest<V, never> ? V : PlainParts<V, never>;
 
 /** Node's `Buffer`, described without the types of Node.js. */
-type NodeBuffer = Uint8Array & { readonly readUInt8: unknown };
+export type NodeBuffer = Uint8Array & { readonly readUInt8: unknown };
 
 /** Requires each of the named functions to return a {@link Plain} result. */
 export type PlainResults<F> = { readonly [Name in keyof F]: PlainFunction<F[Name]> };

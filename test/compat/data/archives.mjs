@@ -6,6 +6,9 @@ import { basename, join } from 'node:path';
 const FOLDER = join(import.meta.dirname, 'archives');
 const EXTENSION = '.tar.xz';
 
+/** Whether today's version can write a part. A user's state has had no log of calls since 1.1.0. */
+export const isStillWritten = (part) => !['state-raft', 'state-multi-paxos'].includes(part);
+
 export const archiveOf = (commit) => join(FOLDER, commit + EXTENSION);
 
 /** The commits whose data is frozen. */

@@ -6,11 +6,11 @@ import { basename, join } from 'node:path';
 import { installLastRelease, LAST_RELEASE } from '../../../scripts/release/last.js';
 import { exitWithUsageError, temporaryFolder } from '../lib/environment.mjs';
 import { runChecks } from '../lib/run.mjs';
-import { archiveOf, writeArchive } from './archives.mjs';
+import { archiveOf, isStillWritten, writeArchive } from './archives.mjs';
 import { openPart, writePart } from './run-part.mjs';
 
 const files = readdirSync(join(import.meta.dirname, 'parts')).filter((file) => file.endsWith('.js'));
-const allParts = files.map((file) => basename(file, '.js'));
+const allParts = files.map((file) => basename(file, '.js')).filter(isStillWritten);
 const tried = process.argv.slice(2);
 const unknown = tried.find((part) => !allParts.includes(part));
 if (unknown !== undefined) exitWithUsageError(`There is no part "${unknown}". Choose from: ${allParts.join(', ')}`);

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { installLastRelease, LAST_RELEASE } from '../../../scripts/release/last.js';
-import { partsOf } from '../data/archives.mjs';
+import { isStillWritten, partsOf } from '../data/archives.mjs';
 import { openPart, writePart } from '../data/run-part.mjs';
 import { IS_THOROUGH } from '../lib/environment.mjs';
 
@@ -14,8 +14,10 @@ export const mixedChecks = (next) => [
     name: `mixed/${scenario}`,
     run: (node) => node(join(import.meta.dirname, 'scenarios', `${scenario}.mjs`), installLastRelease(), next),
   })),
-  ...partsOf(LAST_RELEASE.commit).map((part) => ({
-    name: `mixed/rollback/${part}`,
-    run: async (node) => openPart(node, installLastRelease(), part, await writePart(node, next, part)),
-  })),
+  ...partsOf(LAST_RELEASE.commit)
+    .filter(isStillWritten)
+    .map((part) => ({
+      name: `mixed/rollback/${part}`,
+      run: async (node) => openPart(node, installLastRelease(), part, await writePart(node, next, part)),
+    })),
 ];

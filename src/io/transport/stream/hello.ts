@@ -100,7 +100,7 @@ export function parseHandshakeFrame(body: Uint8Array): HandshakeFrame {
 }
 
 function parseHello(fields: Record<string, unknown>): Hello {
-  const { version, cluster, id, incarnation, to, maxFrameBytes, nonce, features, domain } = fields;
+  const { version, cluster, id, incarnation, to, maxFrameBytes, nonce, features = [], domain } = fields;
   const hasValidNames =
     isPositiveInteger(version) && isLabel(cluster) && isNodeId(id) && isLabel(incarnation) && isNodeId(to);
   const hasValidNonce = nonce === undefined || isBytes(nonce, NONCE_BYTES);

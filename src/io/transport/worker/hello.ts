@@ -38,7 +38,7 @@ export function parseHello(bytes: Uint8Array): Hello {
   if (bytes.length > MAX_HELLO_BYTES) throw new MalformedError(`a hello has at most ${MAX_HELLO_BYTES} bytes`);
   const value = codec.decode(bytes);
   if (typeof value !== 'object' || value === null) throw new MalformedError('a hello must be an object');
-  const { version, cluster, id, to, maxMessageBytes, answer, features } = value as Record<string, unknown>;
+  const { version, cluster, id, to, maxMessageBytes, answer, features = [] } = value as Record<string, unknown>;
   const hasValidNames = isPositiveInteger(version) && isClusterName(cluster) && isNodeId(id) && isNodeId(to);
   if (!hasValidNames || !isPositiveInteger(maxMessageBytes) || typeof answer !== 'boolean' || !areFeatures(features)) {
     throw new MalformedError('a field of the hello is missing or invalid');

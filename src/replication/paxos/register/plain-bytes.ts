@@ -1,13 +1,11 @@
 /** Types that say that a register holds its bytes as a plain `Uint8Array`, never as a `Buffer`. */
+import type { NodeBuffer } from '../../../base/codec/plain-type.ts';
 import type { ChangeFunctions } from './options.ts';
-
-/** Matches a `Buffer` without the types of Node.js. */
-type BufferLike = Uint8Array & { readonly readUInt8: unknown };
 
 /** Includes `true` if the type has a `Buffer` in its first six levels. The limit ends recursive types. */
 type HasBuffer<Value, Depth extends readonly 0[] = []> = unknown extends Value
   ? false
-  : Value extends BufferLike
+  : Value extends NodeBuffer
     ? true
     : Value extends Uint8Array
       ? false

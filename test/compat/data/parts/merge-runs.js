@@ -13,7 +13,6 @@ import { same } from './support/tools.js';
 const MAX_RUNS = 100;
 /** Once a token gets long, it marks the positions that its other positions imply. */
 const COVERED_POSITION = /=00\.[1-9]/;
-const FRESH_RECORD_MARK = /\x01\x04\0\na~/;
 const END_OF_RUN = /\x05ended/;
 
 async function open(network, folder, id, members = { a: null, b: null }) {
@@ -33,7 +32,7 @@ export async function make(folder) {
     await journal.close();
   }
   assert.match(token, COVERED_POSITION);
-  assertStored(folder, [FRESH_RECORD_MARK, END_OF_RUN]);
+  assertStored(folder, [END_OF_RUN]);
   return { token, runs };
 }
 

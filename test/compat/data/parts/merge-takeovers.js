@@ -12,8 +12,8 @@ const PAGES = ['home', 'shop', 'help'];
 const CLAIM = /\x06claims/;
 /** An end marker whose value lists the peers `b` and `c`. */
 const WITNESSES = /\x05ended[^]{0,40}\x92\xa1b\xa1c/;
-/** `[total, sumStart, [[run of a, ...], ...], lastAdded]` */
-const ABSORBED_SUBTOTALS = /\x94[^]{2}[\x91-\x9f]\x94[\xa0-\xbf]a~/;
+/** `[total, sumStart, [[run of a, ...], ...], lastAdded, origins]` */
+const ABSORBED_SUBTOTALS = /\x95[^]{2}[\x91-\x9f]\x94[\xa0-\xbf]a~/;
 
 async function open(network, folder, id) {
   const options = { directory: join(folder, id), cluster: 'takeovers', node: id, segmentBytes: 4096 };

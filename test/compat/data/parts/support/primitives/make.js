@@ -306,7 +306,8 @@ async function makeWire() {
   const between = createServer((socket) => {
     const on = connect(Number(acceptor.address.split(':')[1]), '127.0.0.1');
     socket.on('data', (data) => said.push(data) && on.write(data));
-    on.on('data', (data) => socket.write(data));
+    // Hides a feature that the last release lacks, so that the dialer sends only what that release would get.
+    on.on('data', (data) => socket.write(data.toString('latin1').replace('receipts', 'xxxxxxxx'), 'latin1'));
     for (const [one, other] of [
       [socket, on],
       [on, socket],
