@@ -88,7 +88,6 @@ it('the default `reconnectMinMs` is capped at `reconnectMaxMs`, but does not gro
 
 it.each([
   ['binds to all interfaces', { address: '::', family: '', port: 1 }, false],
-  ['does not listen yet', null, false],
   ['binds to loopback', { address: '127.0.0.1', family: '', port: 1 }, true],
   ['binds to a Unix socket', '/run/app.sock', true],
 ])('`secret: undefined` on a server that %s (%j) is accepted: %s', (_name, bound, isAccepted) => {
@@ -96,6 +95,13 @@ it.each([
   vi.spyOn(server, 'address').mockReturnValue(bound);
   const check = expect(() => checkWebSocketOptions({ ...options, listen: { server }, secret: undefined }));
   (isAccepted ? check.not : check).toThrow('secret is not set');
+});
+
+it('`secret: undefined` is refused when a server begins to listen beyond loopback', () => {
+  const server = createServer();
+  checkWebSocketOptions({ ...options, listen: { server }, secret: undefined });
+  vi.spyOn(server, 'address').mockReturnValue({ address: '::', family: '', port: 1 });
+  expect(() => server.emit('listening')).toThrow('secret is not set');
 });
 
 it.each([checkTcpOptions, checkUdpOptions, checkGossipOptions, checkWebSocketOptions])(

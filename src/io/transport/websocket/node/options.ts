@@ -99,7 +99,8 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
     throw new InvalidOptionError('WebSocket', WebSocket, 'left out when the option tls is set');
   }
   const where = checkListenOption(listen);
-  refuseUnsetSecret(options, hostOf(where.listen));
+  if (listen !== null && 'server' in listen) checkSecretOnServer(options, listen.server);
+  else refuseUnsetSecret(options, listen?.host);
   return {
     stream: checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
     ...where,
@@ -115,11 +116,12 @@ function isServer(server: unknown): server is HttpServer | HttpsServer {
   return server instanceof HttpServer || server instanceof HttpsServer;
 }
 
-/** The interface on which the transport listens; `undefined` for a client or a Unix socket. */
-function hostOf(listen: WebSocketListen | null): string | undefined {
-  if (listen === null || !('server' in listen)) return listen?.host;
-  const bound = listen.server.address();
-  return typeof bound === 'string' ? undefined : (bound?.address ?? 'your server');
+/** Refuses an unset secret once the host of the user's server is known. If it listens later, the error is uncaught. */
+function checkSecretOnServer(options: WebSocketNodeTransportOptions, server: HttpServer | HttpsServer): void {
+  if (!('secret' in options) || options.secret !== undefined) return;
+  const bound = server.address();
+  if (bound === null) server.once('listening', () => checkSecretOnServer(options, server));
+  else if (typeof bound !== 'string') refuseUnsetSecret(options, bound.address);
 }
 
 /** As {@link checkUrl}, for nodes that speak TLS only. @throws InvalidOptionError */
