@@ -522,3 +522,34 @@ it('a server that pings notices a client that has vanished', async () => {
   await pass(60_000);
   expect(isConnected(b)).toBe(false);
 });
+
+describe('a second process with the id of a peer that has an address', () => {
+  async function setUp() {
+    const wire = new VirtualWire();
+    wire.node('a');
+    const b = wire.node('b', { addresses: { a: 'a' }, log() {} });
+    await pass(100);
+    const onError = vi.fn();
+    return { wire, b, onError, start: () => wire.node('a', { addresses: { b: 'b' }, onError }, 'elsewhere') };
+  }
+
+  it('is refused while the first process answers, and both sides show `same-id`', async () => {
+    const { b, start } = await setUp();
+    const events = eventsOf(b);
+    const copy = start();
+    await pass(20_000);
+    expect(events).toEqual([true]);
+    expect([b, copy].map((node) => node.status().peers)).toMatchObject([
+      [{ connected: true, problem: { reason: 'same-id' } }],
+      [{ connected: false, problem: { reason: 'same-id' } }],
+    ]);
+  });
+
+  it('connects without an error if the first process has vanished', async () => {
+    const { wire, onError, start } = await setUp();
+    wire.cut('a');
+    const restarted = start();
+    await pass(3000);
+    expect([isConnected(restarted), onError.mock.calls]).toEqual([true, []]);
+  });
+});

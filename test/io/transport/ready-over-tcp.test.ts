@@ -234,8 +234,6 @@ describe('ready() diagnostics for an unreachable TCP member', () => {
     const a = await bench.node('a');
     const node = await openMember(a, null);
     for (let i = 0; i < 2; i++) await bench.client('b', [a]);
-    expect(await readyErrorMessage(node, 'same-id')).toContain(
-      'b: two processes connect with this id and keep replacing each other',
-    );
+    expect(await readyErrorMessage(node, 'same-id')).toContain('b: two processes connect with this id');
   });
 });

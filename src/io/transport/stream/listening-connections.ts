@@ -50,6 +50,8 @@ export class ListeningConnections extends PeerConnections {
     const isRace = attempt !== null && attempt !== connection;
     if (peer.address === null && peer.connection === null && this.#clients.size >= this.options.maxConnections) {
       this.#refuseClient(connection);
+    } else if (connection.dialedId === null && peer.address !== null && peer.isHeldAgainst(hello.incarnation)) {
+      refuseSecondProcess(peer, connection, hello);
     } else if (peer.connection !== null && this.#keepsCurrent(peer.connection, connection, hello)) {
       refuseDuplicate(connection);
     } else if (isRace && resolveDialRace(this.options.id, peer.id, attempt.handshake.hasSentLastFrame) === 'wait') {
@@ -143,4 +145,18 @@ function refuseDuplicate(connection: Connection): void {
   const detail = 'both sides dialed at once, and the other connection is kept';
   if (connection.dialedId === null) connection.refuseAndNotify('duplicate', detail);
   else connection.refuse('duplicate', detail);
+}
+
+/**
+ * Keeps a second process, such as one on a copy of a member's directory, from replacing a running member. The first
+ * process may have vanished unnoticed, so it is pinged, and the second is told of a clash only once the first has answered.
+ */
+function refuseSecondProcess(peer: Peer, connection: Connection, { incarnation }: Hello): void {
+  const current = peer.connection!;
+  const isClash = peer.challenger === incarnation && !current.awaitsAnswer;
+  peer.challenger = incarnation;
+  current.ping();
+  if (!isClash) return connection.refuseAndNotify('duplicate', 'another process with its id may still run');
+  peer.recordClash(performance.now());
+  connection.refuseAndNotify('id-in-use', `another process is connected as ${peer.id}, and still runs`);
 }

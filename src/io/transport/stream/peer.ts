@@ -9,8 +9,8 @@ import { Dialer } from './dialer.ts';
 import { SAME_ID } from './problem.ts';
 
 /**
- * How long the status keeps showing that two processes use the same node id. While both run, they displace each other's
- * connection more often than this.
+ * How long the status keeps showing that two processes use the same node id. While both run, one of them dials
+ * more often than this.
  */
 const ID_CLASH_MS = 10_000;
 
@@ -37,10 +37,12 @@ export class Peer {
   notAdmitted: { readonly error: Error; readonly startedAt: number } | null = null;
   /** The cause of the last disconnect, until a dial or a new connection shows whether the peer's process survived. */
   unconfirmedLoss: Exclude<LossCause, 'closed'> | null = null;
+  /** The last incarnation that was refused because another was connected. */
+  challenger: string | null = null;
   /** The incarnation that connected last, and the incarnation that it replaced. */
   #incarnation: string | null = null;
   #previousIncarnation: string | null = null;
-  /** When a replaced incarnation last reconnected, in monotonic milliseconds. */
+  /** When two processes were last seen to share the id, in monotonic milliseconds. */
   #clashAt = Number.NEGATIVE_INFINITY;
   sent = 0;
   received = 0;
@@ -62,6 +64,15 @@ export class Peer {
     return incarnation === this.#incarnation;
   }
 
+  /** Whether another process than this incarnation is connected, and not silent. */
+  isHeldAgainst(incarnation: string): boolean {
+    return this.isResponsive && !this.isSameProcess(incarnation);
+  }
+
+  recordClash(now: number): void {
+    this.#clashAt = now;
+  }
+
   /**
    * Records the incarnation that connected. If a replaced incarnation returns, two processes share the id. Returns
    * whether such a clash has just begun.
@@ -70,7 +81,7 @@ export class Peer {
     this.problem = null;
     if (incarnation === this.#incarnation) return false;
     const isNewClash = incarnation === this.#previousIncarnation && now - this.#clashAt >= ID_CLASH_MS;
-    if (incarnation === this.#previousIncarnation) this.#clashAt = now;
+    if (incarnation === this.#previousIncarnation) this.recordClash(now);
     this.#previousIncarnation = this.#incarnation;
     this.#incarnation = incarnation;
     return isNewClash;

@@ -36,6 +36,7 @@ const PROBLEMS_BY_REASON: ReadonlyMap<string, ProblemDescription> = new Map<Refu
   ['certificate', ['certificate', 'it does not accept the certificate of this node']],
   ['tls', ['tls', 'only one of the two nodes uses TLS']],
   ['own-id', ['same-id', 'the node there has the id of this one']],
+  ['id-in-use', ['same-id', 'another process is connected to it with the id of this node']],
   ['unexpected-id', ['other-member', 'another node answers there']],
   ['handshake-timeout', ['no-answer', 'it does not answer']],
   ['silent', ['no-answer', 'it does not answer']],
@@ -96,11 +97,8 @@ export function isMisconfiguration(problem: PeerProblem | null): boolean {
   return problem !== null && problem.reason !== 'no-answer' && problem.reason !== 'refused';
 }
 
-/** The problem of two processes that share an id and keep replacing each other's connection. */
-export const SAME_ID: PeerProblem = problem(
-  'same-id',
-  'two processes connect with this id and keep replacing each other',
-);
+/** The problem of two processes that share an id. */
+export const SAME_ID: PeerProblem = problem('same-id', 'two processes connect with this id');
 
 /** The problem of a node that the peer's option `admit` refuses. */
 export const NOT_ADMITTED: PeerProblem = {

@@ -27,9 +27,11 @@ export type RefusalReason =
   | 'admit-failed'
   /** The other side has the id of this node. */
   | 'own-id'
+  /** A running process with the same id is connected, and keeps its connection. */
+  | 'id-in-use'
   /** The dialed address leads to a different node than the dialing side expected. */
   | 'unexpected-id'
-  /** Both sides dialed at once, and the other connection is kept. Nothing is wrong. */
+  /** Another connection with that node is kept, as when both sides dialed at once. Nothing is wrong. */
   | 'duplicate'
   /** The first frame did not come in time. */
   | 'handshake-timeout'

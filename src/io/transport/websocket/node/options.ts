@@ -43,7 +43,7 @@ export interface WebSocketNodeTransportOptions extends WebSocketTransportOptions
   /**
    * Decides whether an incoming connection may use the `id` that it claims. It gets the upgrade request, with its
    * cookies and URL. Only `true` admits. Check the id as well as the user: an admitted connection replaces the open
-   * connection with the same id.
+   * connection of a page with the same id.
    *
    * It is called once for each incoming connection, including those of other servers, after `origins`, `cluster`, `tls`
    * and `secret` have been checked. A refused peer gets the reason `not-admitted`, and keeps redialing. If the function
