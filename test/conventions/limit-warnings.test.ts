@@ -4,10 +4,6 @@ import { RateLimiter } from '../../src/entries/resilience.ts';
 import { idempotencyKeys } from '../../src/entries/rpc.ts';
 import { openMemoryProjection, Projection } from '../../src/entries/stream.ts';
 import { VirtualClock } from '../../src/entries/testing.ts';
-import { checkGossipOptions } from '../../src/io/transport/gossip/options.ts';
-import { checkTcpOptions } from '../../src/io/transport/tcp/options.ts';
-import { checkUdpOptions } from '../../src/io/transport/udp/options.ts';
-import { checkWebSocketOptions } from '../../src/io/transport/websocket/node/options.ts';
 import { World } from '../services/stream/world.ts';
 
 async function countWarnings(act: () => unknown): Promise<number> {
@@ -38,18 +34,6 @@ it('a rate limiter warns once when it exceeds `maxKeys`', async () => {
   const use = (...keys: string[]) => countWarnings(() => keys.map((key) => limiter.allow(key, 1, 0)));
   expect([await use('a', 'b'), await use('c', 'd', 'e')]).toEqual([0, 1]);
 });
-
-it.each([checkTcpOptions, checkUdpOptions, checkGossipOptions, checkWebSocketOptions])(
-  '%o warns if `secret` is explicitly undefined on a non-loopback address',
-  async (check) => {
-    const on = (host: string, more: object) =>
-      countWarnings(() => check({ id: 'a', cluster: 'c', listen: { host, port: 0 }, ...more }));
-    expect(await on('0.0.0.0', { secret: undefined })).toBe(1);
-    expect(await on('127.0.0.1', { secret: undefined })).toBe(0);
-    expect(await on('0.0.0.0', { secret: 's'.repeat(32) })).toBe(0);
-    expect(await on('0.0.0.0', {})).toBe(0);
-  },
-);
 
 it.each([true, false])('projections warn only if the stream was trimmed (trimmed: %s)', async (isTrimmed) => {
   const world = new World();

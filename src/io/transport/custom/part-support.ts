@@ -18,7 +18,7 @@ const ANSWER_MS = 1000;
 /** How long an answer holds, since the peer may be rolled back. */
 const VALID_MS = 2 * ANSWER_MS;
 
-/** The body with which to answer a probe. 1.1.0 needs the echo of its own probes to choose among addresses. */
+/** The answer to a probe. Previous release: 1.1.0 needs the echo of its own probes to choose among addresses. */
 export function answerTo(probe: Uint8Array): Uint8Array {
   return equalBytes(probe, QUESTION) ? JOINS_PARTS : probe;
 }
