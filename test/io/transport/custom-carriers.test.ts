@@ -41,6 +41,9 @@ const REFUSALS: Record<string, () => unknown> = {
   },
   rejects: () => Promise.reject(new Error('too long')),
   'answers 413': () => ({ status: 413 }),
+  'answers 400': () => ({ status: 400 }),
+  'rejects with a response of 500': () =>
+    Promise.reject(Object.assign(new Error('bad'), { response: { status: 500 } })),
 };
 
 describe('a large message', () => {
@@ -102,6 +105,21 @@ describe('a large message', () => {
       expect(hasOnly(bytesOf(bytes))).toBe(true);
     });
 
+    it('arrives after an outage, even if only large messages are sent', async () => {
+      let isDown = true;
+      const { send, received } = setup((packet, deliver) =>
+        isDown ? Promise.reject(new Error('down')) : limitedTo(32_768)(packet, deliver),
+      );
+      send(1);
+      await run(10);
+      isDown = false;
+      for (const bytes of [50_000, 50_001]) {
+        send(bytesOf(bytes));
+        await run(10);
+      }
+      expect(received.at(-1)).toHaveLength(50_001);
+    });
+
     it('arrives even if the peer cannot answer', async () => {
       const { send, hasOnly, peer } = setup(limitedTo(100_000));
       peer.answers = false;
@@ -122,6 +140,21 @@ describe('a large message', () => {
       }
       expect([reasons.at(-1), received]).toEqual(['too-large', [0, 1, 2, 3, 4]]);
     });
+  });
+
+  it.each([65_536, 8000])('arrives when repeated, if the carrier disconnects above %i bytes', async (limit) => {
+    let downUntil = -Infinity;
+    const { send, received } = setup((packet, deliver) => {
+      if (packet.length > limit) downUntil = performance.now() + 100;
+      return performance.now() < downUntil ? Promise.reject(new Error('socket closed')) : deliver();
+    });
+    for (let round = 0; round < 8; round++) {
+      send('heartbeat');
+      await run(10);
+      send(bytesOf(200_000));
+      await run(200);
+    }
+    expect(received.at(-1)).toHaveLength(200_000);
   });
 
   it('is sent whole to a peer that has been rolled back to 1.1.0', async () => {
@@ -168,6 +201,18 @@ it.each([
   send('heartbeat');
   await run(300);
   expect(received.includes('heartbeat')).toBe(true);
+});
+
+it('a fast carrier whose `send` takes 100 ms delivers 25 MB per second', async () => {
+  const { send, received } = setup(
+    (_, deliver) => new Promise((resolve) => systemClock.after(100, () => resolve(deliver()))),
+  );
+  for (let count = 0; count < 1000; count++) {
+    send(bytesOf(50_000));
+    await run(2);
+  }
+  await run(100);
+  expect(received.length).toBe(1000);
 });
 
 it('packets whose `send` never settles count as lost, and leave the queue', async () => {

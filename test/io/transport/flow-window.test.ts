@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { FlowWindow } from '../../../src/io/transport/stream/flow-window.ts';
+import { FlowWindow } from '../../../src/io/transport/flow-window.ts';
 import { VirtualWire } from './virtual-wire.ts';
 
 beforeEach(() => void vi.useFakeTimers());

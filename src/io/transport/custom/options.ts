@@ -42,7 +42,8 @@ export interface CustomTransportOptions extends ReportOptions {
    * shows in `dropped` and `problem` of the peer in `status()`. The first of consecutive failures also goes to `onError`
    * or `log`, unless it is temporary: a network error, or the status 408, 429, 502, 503 or 504.
    *
-   * If a large packet fails, or gets the status 413, while small ones pass, that peer gets smaller packets.
+   * If a large packet fails while small ones pass, that peer gets smaller packets. A temporary status does not count.
+   * A limit below 3000 bytes is not detected, and needs `maxMessageBytes`.
    */
   readonly send: (packet: Uint8Array<ArrayBuffer>, to: Destination) => unknown;
   /**
@@ -64,6 +65,7 @@ export interface CustomTransportOptions extends ReportOptions {
    * a larger command with `too-large`.
    *
    * Setting it also says that the carrier takes such a message in one packet, which is less than 1000 bytes larger.
+   * Set it if the carrier drops large packets silently, or takes less than 3000 bytes.
    *
    * @defaultValue 8 MiB, sent in packets of at most 75 kB
    */

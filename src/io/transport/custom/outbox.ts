@@ -7,6 +7,7 @@ import { copyBytes } from '../../../base/core/bytes.ts';
 import type { Cancel } from '../../../base/core/clock.ts';
 import { systemClock, systemRandom } from '../../../base/core/system.ts';
 import { reportDrain, type DropReason } from '../../../base/core/transport.ts';
+import { WindowSize } from '../flow-window.ts';
 import { ECHO_CHANNEL, PartSupport, PROBE_CHANNEL } from './part-support.ts';
 import {
   encodePart,
@@ -20,8 +21,8 @@ import {
 import { MIN_SPLIT_BYTES, type Peer } from './peer.ts';
 import { unsettledFailure, type SendFailure } from './send-failure.ts';
 
-/** How many bytes of a lane the carrier has at a time: 0.2 s on a link of 20 Mbit/s. */
-const WINDOW_BYTES = 512 * 1024;
+/** The smallest window of a lane: 0.2 s on a link of 20 Mbit/s. */
+const MIN_WINDOW_BYTES = 512 * 1024;
 /** After this time, a packet whose `send` has not settled stops holding its lane back. */
 const LATE_MS = 2000;
 const CHECK_EVERY_MS = 500;
@@ -72,6 +73,8 @@ interface PendingPacket {
   readonly message: Message;
   readonly bytes: number;
   readonly sentAt: number;
+  /** The bytes of all lanes that the carrier had once it got this packet. */
+  readonly inFlightBytes: number;
 }
 
 const chargeOf = (body: Uint8Array): number => Math.max(body.length, MIN_CHARGED_BYTES);
@@ -86,6 +89,9 @@ export class Outbox {
   readonly support: PartSupport;
   readonly #host: OutboxHost;
   readonly #lanes = new Map<string, Lane>();
+  /** How many bytes of a lane the carrier has at a time. It follows the time that `send` takes to settle. */
+  readonly #window = new WindowSize(MIN_WINDOW_BYTES);
+  #inFlightBytes = 0;
   /** The packets whose `send` has not settled, oldest first: before `LATE_MS`, and afterwards. */
   readonly #recent = new Set<PendingPacket>();
   readonly #late = new Set<PendingPacket>();
@@ -121,7 +127,7 @@ export class Outbox {
     if (lane === undefined)
       this.#lanes.set(name, (lane = { name, isLarge, waiting: [], queuedBytes: 0, windowBytes: 0 }));
     const isKept =
-      body.length > MIN_SPLIT_BYTES || isLarge || lane.windowBytes >= WINDOW_BYTES || lane.waiting.length > 0;
+      body.length > MIN_SPLIT_BYTES || isLarge || lane.windowBytes >= this.#window.bytes || lane.waiting.length > 0;
     const message = {
       channel,
       body: isKept ? copyBytes(body) : body,
@@ -145,7 +151,7 @@ export class Outbox {
     const message = this.#kept.get(id)?.message;
     if (message === undefined) return;
     const { partBytes } = message.split!;
-    let budget = WINDOW_BYTES;
+    let budget = this.#window.bytes;
     for (let offset = 0; offset < message.body.length && budget > 0; offset += partBytes) {
       if (!gaps.some(([start, end]) => start <= offset && offset < end)) continue;
       this.add(PART_CHANNEL, partOf(message, offset));
@@ -166,7 +172,7 @@ export class Outbox {
   }
 
   #sendFrom(lane: Lane): void {
-    while (lane.waiting.length > 0 && (lane.windowBytes < WINDOW_BYTES || this.#isClosed)) {
+    while (lane.waiting.length > 0 && (lane.windowBytes < this.#window.bytes || this.#isClosed)) {
       const message = lane.waiting[0]!;
       if (lane.isLarge && message.split === undefined && this.support.isPending) return;
       if (!message.hasFailed) this.#sendNext(message);
@@ -193,7 +199,8 @@ export class Outbox {
   }
 
   #sendPacket(message: Message, channel: string, body: Uint8Array): void {
-    const packet = { message, bytes: body.length, sentAt: performance.now() };
+    this.#inFlightBytes += body.length;
+    const packet = { message, bytes: body.length, sentAt: performance.now(), inFlightBytes: this.#inFlightBytes };
     message.unfinished++;
     message.lane.windowBytes += packet.bytes;
     this.#recent.add(packet);
@@ -206,6 +213,8 @@ export class Outbox {
     if (failure === null) this.peer.recordSuccess(bytes);
     if (this.#recent.delete(packet)) message.lane.windowBytes -= bytes;
     else if (!this.#late.delete(packet)) return; // it has been counted as lost
+    this.#inFlightBytes -= bytes;
+    if (failure === null) this.#window.record(packet.inFlightBytes, performance.now() - packet.sentAt);
     if (failure !== null) this.#fail(packet, failure);
     else if (message.split !== undefined) Object.assign(message.split, { failures: 0, hasSent: true });
     this.#finish(message);
@@ -215,6 +224,8 @@ export class Outbox {
   #fail({ message, bytes }: PendingPacket, failure: SendFailure): void {
     if (this.peer.recordFailure(bytes, failure) && !this.#isClosed) this.#host.report(failure);
     if (message.channel === PROBE_CHANNEL) this.support.giveUp();
+    // Only a small packet can tell an outage that continues from a refusal of this size.
+    if (this.peer.isDown && failure.mayBeTooLarge && bytes > MIN_SPLIT_BYTES && !this.#isClosed) this.support.refresh();
     if (message.hasFailed) return;
     // After a temporary error, such as a timeout, the packet may have arrived. Sending it again would duplicate it.
     const isRefused = bytes > this.#maxWholeBytes && !this.peer.isDown && !failure.isExpected;

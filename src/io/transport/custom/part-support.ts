@@ -45,7 +45,7 @@ export class PartSupport {
     return this.#endWait !== undefined;
   }
 
-  /** Called for each large message. */
+  /** Called for each message that is large, or may have failed for its size. */
   refresh(): void {
     const now = performance.now();
     const mustWait = !this.#isSilent && now - this.#answeredAt >= VALID_MS;

@@ -53,7 +53,7 @@ export function failureOfError(error: unknown): SendFailure {
     problem: { reason: 'unreachable', message: reasonWithCauses(error), remedy },
     isExpected,
     isTooLarge,
-    mayBeTooLarge: typeof status !== 'number',
+    mayBeTooLarge: true,
   };
 }
 
@@ -86,7 +86,7 @@ export function failureOfResult(result: unknown, to: NodeId, packetBytes: number
     problem: { reason: isExpected ? 'unreachable' : 'refused', message, remedy },
     isExpected,
     isTooLarge,
-    mayBeTooLarge: false,
+    mayBeTooLarge: !isExpected,
   };
 }
 
