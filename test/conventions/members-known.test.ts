@@ -174,6 +174,23 @@ describe('a source from gossip', () => {
     expect(scene.reports.at(-1)).toMatchObject({ message: expect.stringContaining('unconfirmed deletes') });
   });
 
+  it.each([
+    ['stop waiting for a member that leaves', 'leave', 'ready'],
+    ['keep waiting for a member that fails', 'fail', 'timeout'],
+  ])("makes a replica's `ready` %s", async (_, end, result) => {
+    const scene = new Scene();
+    const [first, second] = [gossip(scene, A), gossip(scene, B)];
+    await scene.settle(second.member.join({ [A]: A }));
+    const replica = await second.open();
+    await scene.run(100);
+    await scene.settle(end === 'leave' ? first.member.leave() : first.transport.close());
+    const outcome = replica.ready({ timeoutMs: 20_000 }).then(
+      () => 'ready',
+      ({ code }: { code: string }) => code,
+    );
+    expect([await scene.settle(outcome), replica.status().peers]).toEqual([result, []]);
+  });
+
   it('lets the replica of a first member that joins nobody start at once', async () => {
     const replica = await gossip(new Scene(), A).open();
     await expect(replica.ready()).resolves.toBeUndefined(); // the clock stands still
@@ -219,25 +236,21 @@ describe('a CRDT replica on a source', () => {
   const open = async (scene: Scene, id: string, members: MemberSource | string[]) =>
     scene.own(await openMergeReplica({ ...scene.options, transport: scene.transport(id), shape, members }));
 
-  it('becomes ready when the list of peers that never answered becomes empty', async () => {
+  it.each([[[]], [[A]]])('keeps waiting for a silent peer when the list becomes %j', async (list) => {
     const scene = new Scene();
     const { source, set } = manualSource([B]);
     const replica = await open(scene, A, source);
     await scene.run(2000);
-    set([]);
-    await scene.settle(replica.ready());
-    expect(replica.status().peers).toEqual([]);
+    set(list);
+    await expect(scene.settle(replica.ready({ timeoutMs: 20_000 }))).rejects.toMatchObject({ code: 'timeout' });
   });
 
-  it('keeps waiting for its peers when the list is empty only briefly', async () => {
+  it('stops waiting for a silent peer that `setMembers` removes', async () => {
     const scene = new Scene();
-    const { source, set } = manualSource([B]);
-    const replica = await open(scene, A, source);
-    await scene.run(100);
-    set([]);
-    await scene.run(4000);
-    set([B]);
-    await expect(scene.settle(replica.ready({ timeoutMs: 20_000 }))).rejects.toMatchObject({ code: 'timeout' });
+    const replica = await open(scene, A, manualSource([B]).source);
+    await scene.run(2000);
+    replica.setMembers([A]);
+    await expect(scene.settle(replica.ready())).resolves.toBeUndefined();
   });
 
   it('keeps a peer that has answered when the list becomes empty', async () => {

@@ -38,6 +38,12 @@ export interface MemberSource extends AsyncIterable<readonly NodeId[] | readonly
    * @internal
    */
   readonly isKnownWithSuspected?: () => boolean;
+  /**
+   * Whether a member has announced that it leaves. Others that drop out of the list may still run.
+   *
+   * @internal
+   */
+  readonly hasLeft?: (id: NodeId) => boolean;
   /** Whether to skip an invalid entry, instead of rejecting its whole list. @defaultValue false */
   readonly skipInvalid?: boolean | undefined;
 }

@@ -9,7 +9,8 @@ const events = (vector: Record<string, number> = {}) => ({ vector, beyond: {} })
 function setUp(...writers: string[]) {
   const [store, clock, ask] = [new MergeStore(), new VirtualClock(60_000), vi.fn()];
   for (const run of writers) store.addEvent(run);
-  const tracker = new JoinLeaveTracker(store, 'own', clock);
+  const left = new Set<string>();
+  const tracker = new JoinLeaveTracker(store, 'own', clock, { isKnown: () => true, hasLeft: (id) => left.has(id) });
   tracker.setPeers(['a', 'b', 'c']);
   /** Returns a function that advances the clock, and reports whether the wait has ended. */
   const watch = (wait: Promise<unknown>) => {
@@ -18,7 +19,7 @@ function setUp(...writers: string[]) {
     return (ms: number) => clock.run(ms).then(() => isOver);
   };
   const ready = () => watch(tracker.ready(ask, new AbortController().signal));
-  return { store, clock, tracker, ask, ready, handOver: () => watch(tracker.handOver(ask)) };
+  return { store, left, clock, tracker, ask, ready, handOver: () => watch(tracker.handOver(ask)) };
 }
 
 it('an empty replica requests a sync every 250 ms until it has caught up with a running peer', async () => {
@@ -40,8 +41,9 @@ it('a replica is ready once it has caught up with all starting peers, and stays 
   expect(tracker.phase).toBeUndefined();
 });
 
-it('a starting replica waits for a peer that is listed again, but not for removed peers', async () => {
-  const { tracker, ready } = setUp();
+it('a starting replica waits for a peer that is listed again, but not for peers that left', async () => {
+  const { tracker, ready, left } = setUp();
+  left.add('b').add('c');
   const isReadyAfter = ready();
   for (const peer of 'ab') tracker.onCompared(peer, 'starting', events(), true);
   tracker.setPeers(['a', 'c']);
@@ -49,6 +51,27 @@ it('a starting replica waits for a peer that is listed again, but not for remove
   expect(await isReadyAfter(0)).toBe(false);
   tracker.setPeers(['a']);
   expect(await isReadyAfter(0)).toBe(true);
+});
+
+it.each([[[]], [['a']]])(
+  'an empty replica whose list shrinks to %j waits until the missing peers close or leave',
+  async (peers) => {
+    const { tracker, ready, left } = setUp();
+    const isReadyAfter = ready();
+    tracker.onCompared('a', 'starting', events(), true);
+    tracker.setPeers(peers);
+    tracker.onClosing('b');
+    expect([await isReadyAfter(60_000), tracker.phase]).toEqual([false, 'starting']);
+    left.add('c');
+    expect(await isReadyAfter(250)).toBe(true);
+  },
+);
+
+it('an empty replica waits for a silent peer, even if it has synced with a starting peer', async () => {
+  const { tracker, ready } = setUp();
+  const isReadyAfter = ready();
+  for (const peer of 'ab') tracker.onCompared(peer, 'starting', events(), true);
+  expect(await isReadyAfter(60_000)).toBe(false);
 });
 
 it('a restored replica is ready after 5 s without messages, even if a second caller starts to wait', async () => {
@@ -63,10 +86,11 @@ it.each([
   ['a', 4000],
   ['b', 5000],
 ])(
-  'a replica that has synced with starting peer `a` and then hears from %s becomes ready %i ms later',
+  'a replica that has the values of starting peer `a` and then hears from %s becomes ready %i ms later',
   async (peer, ms) => {
-    const { tracker, ready } = setUp();
+    const { tracker, ready, store } = setUp();
     const isReadyAfter = ready();
+    store.addEvent('a');
     tracker.onCompared('a', 'starting', events(), true);
     await isReadyAfter(1000);
     tracker.onMessage(peer, 'starting');

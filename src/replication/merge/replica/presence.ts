@@ -12,12 +12,19 @@ import type { MergePhase } from './messages.ts';
 
 /**
  * How long a starting replica waits for a running peer. After that, it starts with the values from its journal or from
- * other starting peers.
+ * other starting peers, if it has any.
  */
 const COLD_START_MS = 5000;
 
 /** The most peers that are remembered to tell whether any has vanished. */
-const MAX_RUNNING_PEERS = 1000;
+const MAX_REMEMBERED_PEERS = 1000;
+
+/** The facts about the member list that its entries do not show. */
+interface ListFacts {
+  isKnown(): boolean;
+  /** Whether a peer that is no longer listed has left the group, instead of becoming unreachable. */
+  hasLeft(peer: NodeId): boolean;
+}
 
 /** Decides when a starting replica has the group's values, and when a closing one has handed over its own. */
 export class JoinLeaveTracker {
@@ -25,15 +32,15 @@ export class JoinLeaveTracker {
   readonly #incarnation: NodeId;
   readonly #clock: Clock;
   readonly #isRestored: boolean;
-  readonly #isListKnown: () => boolean;
+  readonly #list: ListFacts;
   /** Peers whose values this replica got while they were starting too. */
   readonly #startingPeers = new Set<NodeId>();
+  /** Peers that were listed before this replica became ready, and may have values that it lacks. */
+  readonly #awaitedPeers = new Set<NodeId>();
   /** Peers that are closing or unreachable. */
   readonly #unavailablePeers = new Set<NodeId>();
   /** Peers that have sent a message and have not said that they are closing, whether or not they are still listed. */
   readonly #runningPeers = new Set<NodeId>();
-  /** Whether a listed peer has ever sent a message. */
-  hasHeardPeer = false;
   readonly #waits: PeerWaits;
   /** The other replicas; `null` until the first peer list arrives. */
   #peers: readonly NodeId[] | null = null;
@@ -53,8 +60,8 @@ export class JoinLeaveTracker {
   /** The events that no remaining peer has confirmed yet; `null` until the replica closes. */
   #unconfirmedEvents: CausalContext | null = null;
 
-  constructor(store: MergeStore, incarnation: NodeId, clock: Clock, isListKnown: () => boolean = () => true) {
-    this.#isListKnown = isListKnown;
+  constructor(store: MergeStore, incarnation: NodeId, clock: Clock, list: ListFacts) {
+    this.#list = list;
     this.#store = store;
     this.#incarnation = incarnation;
     this.#clock = clock;
@@ -88,6 +95,9 @@ export class JoinLeaveTracker {
 
   setPeers(peers: readonly NodeId[]): void {
     if (this.#peers === null) this.#quietSince = this.#clock.now();
+    if (!this.#isReady)
+      for (const id of peers)
+        if (!this.#peers?.includes(id) && this.#awaitedPeers.size < MAX_REMEMBERED_PEERS) this.#awaitedPeers.add(id);
     this.#peers = peers;
     for (const ids of [this.#startingPeers, this.#unavailablePeers])
       for (const id of ids) if (!peers.includes(id)) ids.delete(id);
@@ -96,16 +106,16 @@ export class JoinLeaveTracker {
 
   onMessage(peer: NodeId, phase: MergePhase | undefined): void {
     if (!this.#startingPeers.has(peer)) this.#quietSince = this.#clock.now();
-    this.hasHeardPeer = true;
     if (phase === 'closing') {
-      this.#runningPeers.delete(peer);
+      this.onClosing(peer);
       return this.onPeerLost(peer);
     }
     this.#unavailablePeers.delete(peer);
-    if (this.#runningPeers.size < MAX_RUNNING_PEERS) this.#runningPeers.add(peer);
+    if (this.#runningPeers.size < MAX_REMEMBERED_PEERS) this.#runningPeers.add(peer);
   }
 
-  onUnlistedClosing(peer: NodeId): void {
+  onClosing(peer: NodeId): void {
+    this.#awaitedPeers.delete(peer);
     this.#runningPeers.delete(peer);
   }
 
@@ -119,6 +129,7 @@ export class JoinLeaveTracker {
     this.#confirmedCount = Math.max(this.#confirmedCount, events.vector[this.#incarnation] ?? 0);
     if (this.#unconfirmedEvents !== null && phase !== 'closing')
       this.#unconfirmedEvents = without(this.#unconfirmedEvents, events);
+    if (isCaughtUp) this.#awaitedPeers.delete(peer);
     if (isCaughtUp && phase === 'starting') this.#startingPeers.add(peer);
     else if (isCaughtUp) [this.#isReady, this.#startedAlone] = [true, false];
     this.#waits.wake();
@@ -162,14 +173,20 @@ export class JoinLeaveTracker {
   }
 
   #checkReady(): boolean {
-    if (!this.#isReady && this.#peers !== null && !this.#isListKnown()) return false;
-    if (!this.#isReady) this.#startedAlone = this.#peers?.length === 0;
-    return (this.#isReady ||= this.#peers !== null && this.#peers.every((peer) => this.#startingPeers.has(peer)));
+    if (this.#isReady) return true;
+    if (this.#peers === null || !this.#list.isKnown()) return false;
+    this.#startedAlone = this.#peers.length === 0;
+    // A list also shrinks when this replica is cut off from the group.
+    for (const peer of this.#awaitedPeers)
+      if (!this.#peers.includes(peer) && this.#list.hasLeft(peer)) this.#awaitedPeers.delete(peer);
+    this.#isReady = this.#awaitedPeers.size === 0 && this.#peers.every((peer) => this.#startingPeers.has(peer));
+    return this.#isReady;
   }
 
   #hasColdStartTimedOut(): boolean {
     if (this.#peers === null) return false;
-    if (!this.#isListKnown()) this.#quietSince = this.#clock.now(); // the peers that matter have not been asked yet
-    return (this.#isRestored || this.#startingPeers.size > 0) && this.#clock.now() - this.#quietSince >= COLD_START_MS;
+    if (!this.#list.isKnown()) this.#quietSince = this.#clock.now(); // the peers that matter have not been asked yet
+    const hasValues = this.#isRestored || (this.#startingPeers.size > 0 && !isEmpty(this.#store.context));
+    return hasValues && this.#clock.now() - this.#quietSince >= COLD_START_MS;
   }
 }
