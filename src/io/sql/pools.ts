@@ -43,6 +43,20 @@ export function knownPoolOf(database: Database): KnownPool | undefined {
   return database.poolOrigin?.database === database ? knownPools.get(poolOf(database)) : undefined;
 }
 
+/** A pool of `postgres` runs LISTEN on a separate connection. */
+interface ListeningPool {
+  listen(channel: string, listener: () => void): Promise<{ unlisten(): Promise<unknown> }>;
+}
+
+/** Returns a function that gets an answer from the server without a pooled connection, if the driver allows that. */
+export function pingOf(database: Database): (() => Promise<unknown>) | undefined {
+  const connectExtra = knownPoolOf(database)?.connectExtra;
+  if (connectExtra !== undefined) return async () => (await connectExtra()).release(false);
+  const pool = poolOf(database);
+  if (!('reserve' in pool && 'listen' in pool)) return undefined;
+  return async () => (await (pool as ListeningPool).listen('quorate_ping', () => {})).unlisten();
+}
+
 /** How many connections of a pool the engines may hold. */
 export const shareOf = (size: number): number => Math.max(1, Math.floor(size * 0.8));
 

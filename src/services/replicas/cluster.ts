@@ -49,7 +49,7 @@ export class Cluster {
     for (const [name, database] of servers) {
       const onFilter = (rules: string): void =>
         warn({ log }, 'unsafe-setting', `${name} has a replication filter (${rules}), ${FILTER_ADVICE}`);
-      const running = new RunningCalls({ database, clock, failingMs, pollTimeoutMs });
+      const running = new RunningCalls({ database, hasMonitor: monitors.has(name), clock, failingMs, pollTimeoutMs });
       this.running.set(name, running);
       const poller = new Poller({
         ...{ name, clock, pollMs, timeoutMs: pollTimeoutMs },
@@ -61,7 +61,10 @@ export class Cluster {
           this.topology.observe(name, sample);
           this.#onTopologyChange();
         },
-        onFailure: (error) => this.fail(name, error),
+        onFailure: (error) => {
+          running.recordPollFailure(error);
+          this.fail(name, error);
+        },
       });
       this.#pollers.set(name, poller);
     }

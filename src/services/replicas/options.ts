@@ -34,7 +34,8 @@ export interface ReplicaRouterOptions<Name extends string = string> extends Repo
   readonly replicaOnly?: readonly NoInfer<Name>[];
   /**
    * Separate connection pools, by server name, that the router uses to poll the servers. One connection per pool is
-   * enough. Polls then do not wait behind your queries.
+   * enough. Polls then do not wait behind your queries. With a driver other than `pg`, `postgres` or `mysql2`, the router
+   * needs them to tell a silent server from an exhausted pool.
    *
    * @defaultValue the pools in `servers`
    */

@@ -2,14 +2,19 @@ import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import { withTimeout } from '../../base/waiting/index.ts';
 import type { Database } from '../../io/sql/database.ts';
-import { hasCode } from '../../io/sql/errors.ts';
-import { knownPoolOf } from '../../io/sql/pools.ts';
+import { classifySqlError, hasCode } from '../../io/sql/errors.ts';
+import { pingOf } from '../../io/sql/pools.ts';
 
 /** The codes with which a running PostgreSQL or MySQL server refuses one more connection. */
 const TOO_MANY_CONNECTIONS = ['53300', 1040, 1203, 1226];
 
+/** The code with which a standby answers LISTEN. */
+const READ_ONLY = '25006';
+
 interface RunningCallsOptions {
   readonly database: Database;
+  /** Whether the polls have their own pool. */
+  readonly hasMonitor: boolean;
   readonly clock: Clock;
   /** How long the polls must have failed before the calls end. */
   readonly failingMs: number;
@@ -18,13 +23,15 @@ interface RunningCallsOptions {
 
 /**
  * The calls that run on one server. A host that vanishes closes no connection, so its calls would wait forever. They
- * are ended once the server's polls have failed for a while.
+ * are ended once the server's polls have failed for a while, unless an exhausted pool may be the cause.
  */
 export class RunningCalls {
   readonly #options: RunningCallsOptions;
   readonly #calls = new Set<(cause: unknown) => void>();
   /** Set from a failed poll until the next successful one. */
   #outage: { readonly cause: unknown; cancel?: Cancel } | undefined;
+  /** Whether a poll has failed with a connection error since the last check. */
+  #hasConnectionError = false;
 
   constructor(options: RunningCallsOptions) {
     this.#options = options;
@@ -51,16 +58,24 @@ export class RunningCalls {
     const check = async (): Promise<void> => {
       const isGone = this.#calls.size > 0 && !(await this.#mayBeBusy());
       if (this.#outage !== outage) return;
+      this.#hasConnectionError = false;
       if (isGone) this.endAll(cause);
       outage.cancel = clock.after(failingMs, () => void check());
     };
     outage.cancel = clock.after(failingMs, () => void check());
   }
 
+  /** A pool's own timeout is `database-unavailable` too, so the driver's error decides. */
+  recordPollFailure(cause: unknown): void {
+    this.#hasConnectionError ||=
+      isQuorateError(cause, 'database-unavailable') && classifySqlError(cause.cause) === 'lost';
+  }
+
   /** Called when the server answers, and when the router closes. */
   stopWatching(): void {
     this.#outage?.cancel?.();
     this.#outage = undefined;
+    this.#hasConnectionError = false;
   }
 
   endAll(cause: unknown): void {
@@ -70,13 +85,13 @@ export class RunningCalls {
 
   /** Polls also fail on a healthy server while long statements hold all connections of the pool. */
   async #mayBeBusy(): Promise<boolean> {
-    const { database, clock, pollTimeoutMs } = this.#options;
-    const { connectExtra, size = Infinity } = knownPoolOf(database) ?? {};
-    if (connectExtra === undefined) return this.#calls.size >= size;
+    const { database, hasMonitor, clock, pollTimeoutMs } = this.#options;
+    const ping = pingOf(database);
+    if (ping === undefined) return !hasMonitor && !this.#hasConnectionError;
     const limit = { clock, timeoutMs: pollTimeoutMs, what: 'a connection outside the pool', letsProcessExit: true };
-    return withTimeout(limit, async () => void (await connectExtra()).release(false)).then(
+    return withTimeout(limit, ping).then(
       () => true,
-      (error: unknown) => hasCode(error, ...TOO_MANY_CONNECTIONS),
+      (error: unknown) => hasCode(error, READ_ONLY, ...TOO_MANY_CONNECTIONS),
     );
   }
 }

@@ -2,9 +2,15 @@ import { describe, expect, it } from 'vitest';
 import { registerPool } from '../../../src/io/sql/pools.ts';
 import { openRouterFixture } from './router-fixture.ts';
 
+/** The fake pools have no limit, so each can serve as its own monitor. */
+async function openWithMonitors() {
+  const fixture = await openRouterFixture();
+  return { ...fixture, router: await fixture.open({ monitors: fixture.servers }) };
+}
+
 describe('when a server goes silent during a call', () => {
   it('a read is retried on another server, and its connection is closed', async () => {
-    const { b, c, router, time } = await openRouterFixture();
+    const { b, c, router, time } = await openWithMonitors();
     const read = router.read(
       async (query, server) => {
         if (server !== 'a') b.state = c.state = 'frozen';
@@ -34,7 +40,7 @@ describe('when a server goes silent during a call', () => {
     ['after its work', (query: (text: string) => Promise<unknown>) => query('WRITE')],
     ['by its work', (query: (text: string) => Promise<unknown>) => query('WRITE').then(() => query('COMMIT'))],
   ])('a write whose COMMIT was sent %s rejects with `commit-unknown`', async (_, work) => {
-    const { a, router, time } = await openRouterFixture();
+    const { a, router, time } = await openWithMonitors();
     a.onStatement = (text) => void (text === 'WRITE' && (a.state = 'frozen'));
     expect(await time.rejection(router.write(work))).toMatchObject({ code: 'commit-unknown', outcome: 'unknown' });
   });
@@ -43,7 +49,7 @@ describe('when a server goes silent during a call', () => {
     ['readOn', 'failed'],
     ['writeOn', 'unknown'],
   ] as const)('`%s` rejects with the outcome `%s`', async (method, outcome) => {
-    const { a, router, time } = await openRouterFixture();
+    const { a, router, time } = await openWithMonitors();
     a.state = 'frozen';
     expect(await time.rejection(router[method](() => new Promise(() => {})))).toMatchObject({ outcome });
   });
@@ -56,4 +62,30 @@ it('a long call continues while polls time out, if the server accepts a connecti
   a.state = 'frozen';
   const read = router.readOn(() => new Promise((resolve) => clock.after(60_000, () => resolve('done'))));
   expect(await time.settled(read)).toBe('done');
+});
+
+it.each([
+  ['continues while polls time out', 'frozen', 'done'],
+  ['ends when polls cannot connect', 'refusing', 'rejected'],
+] as const)('without a connection outside the pool, a long call %s', async (_, state, result) => {
+  const { a, router, time, clock } = await openRouterFixture();
+  const write = router.writeOn(() => new Promise((resolve) => clock.after(60_000, () => resolve('done'))));
+  a.state = state;
+  expect(await time.settled(write.catch(() => 'rejected'))).toBe(result);
+});
+
+it.each([
+  ['continues if LISTEN succeeds', async () => ({ async unlisten() {} }), 'done'],
+  [
+    'continues if a standby refuses LISTEN',
+    () => Promise.reject(Object.assign(new Error(), { code: '25006' })),
+    'done',
+  ],
+  ['ends if LISTEN gets no answer', () => new Promise(() => {}), 'rejected'],
+])('while polls time out on a pool of `postgres`, a long call %s', async (_, listen, result) => {
+  const { a, router, time, clock } = await openRouterFixture();
+  registerPool({ reserve() {}, listen }, a.database, undefined);
+  a.state = 'frozen';
+  const write = router.writeOn(() => new Promise((resolve) => clock.after(60_000, () => resolve('done'))));
+  expect(await time.settled(write.catch(() => 'rejected'))).toBe(result);
 });
