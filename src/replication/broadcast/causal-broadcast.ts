@@ -142,7 +142,6 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
       store: async () => {}, // the machine persists nothing
       deliver: (output) => this.#deliver(output),
       dropped: (to, message, reason) => {
-        if (reason === 'unreachable') this.#machine.window.setReachable(to, false);
         if (reason === 'too-large' && message.type === 'value' && message.sender === transport.id)
           this.#reportTooLarge(to, message.number);
       },

@@ -97,7 +97,6 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
 
   protected override onMessage(from: NodeId, message: BroadcastMessage, now: number): void {
     const { peers, seen } = this.state();
-    this.window.setReachable(from, true);
     const hasNewValues = lastSentBy(from, message) > (seen[from] ?? 0);
     if (hasNewValues && (from in seen || from in this.#vectorAtStart)) this.#admit(from, now);
     const peer = peers[from];

@@ -5,8 +5,8 @@
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { BroadcastState } from './state.ts';
 
-/** How long a peer that is probably gone holds values back. A reconnect, or a peer's first answer, takes less. */
-const SHORT_WAIT_MS = 1000;
+/** How long a silent peer holds back the values of a closing sender. A reconnect, or a first answer, takes less. */
+const CLOSING_WAIT_MS = 1000;
 
 interface Progress {
   /** The sequence number of the last value that the peer has confirmed. */
@@ -14,7 +14,6 @@ interface Progress {
   /** When the peer last confirmed more values, or lacked none. */
   at: number;
   lacksValues: boolean;
-  isUnreachable: boolean;
 }
 
 export class SendWindow {
@@ -31,15 +30,10 @@ export class SendWindow {
     this.#giveUpAfterMs = giveUpAfterMs;
   }
 
-  /** Records that the transport has no connection to a peer, or that a message from the peer has arrived. */
-  setReachable(id: NodeId, isReachable: boolean): void {
-    const progress = this.#peers.get(id);
-    if (progress !== undefined) progress.isUnreachable = !isReachable;
-  }
-
   /** Computes `room`. A peer that has stopped confirming values does not count, or it would stall all the others. */
   update({ id, peers, seen }: BroadcastState, now: number): void {
     const sent = seen[id]!;
+    const waitMs = this.isClosing ? CLOSING_WAIT_MS : this.#giveUpAfterMs;
     this.room = this.#size;
     for (const peer of this.#peers.keys()) if (peers[peer] === undefined) this.#peers.delete(peer);
     for (const peer in peers) {
@@ -47,8 +41,7 @@ export class SendWindow {
       const confirmed = Math.max(known[id] ?? 0, first - 1);
       let progress = this.#peers.get(peer);
       if (progress?.lacksValues !== true || confirmed !== progress.confirmed)
-        this.#peers.set(peer, (progress = { confirmed, at: now, lacksValues: confirmed < sent, isUnreachable: false }));
-      const waitMs = this.isClosing || progress.isUnreachable ? SHORT_WAIT_MS : this.#giveUpAfterMs;
+        this.#peers.set(peer, (progress = { confirmed, at: now, lacksValues: confirmed < sent }));
       if (now - progress.at < waitMs) this.room = Math.min(this.room, this.#size - (sent - confirmed));
     }
   }

@@ -26,21 +26,21 @@ it('delivers a burst of many times `maxKept` values without waiting for timers',
   expect(received).toEqual(values);
 });
 
-it('delivers a whole burst to a member that is disconnected for a moment', async () => {
+it('delivers a whole burst to a member that is disconnected for less than `giveUpAfterMs`', async () => {
   const { clock, network, received, values, sendAll } = setup();
   await clock.run(100);
   network.disconnect('a', 'b');
   sendAll();
-  await clock.run(500);
+  await clock.run(8000);
   network.connect('a', 'b');
   await clock.run(2000);
   expect(received).toEqual(values);
 });
 
-it('holds a burst back only briefly for a member that is down', async () => {
+it('holds a burst back only for `giveUpAfterMs` if a member is down', async () => {
   const { clock, received, values, sendAll } = setup(['a', 'b', 'down']);
   sendAll();
-  await clock.run(2000);
+  await clock.run(11_000);
   expect(received).toEqual(values);
 });
 
