@@ -17,7 +17,9 @@ function saturate(megabits: number, roundTripMs: number) {
       freeAt = Math.max(freeAt, now) + chunk / bytesPerMs;
       busyMs += chunk / bytesPerMs;
       longestWaitMs = Math.max(longestWaitMs, freeAt - now);
-      if (window.add(chunk)) (window.requested(now), receipts.push(freeAt + roundTripMs));
+      if (!window.add(chunk)) continue;
+      window.requested(now);
+      receipts.push(freeAt + roundTripMs);
     }
   }
   return { utilization: busyMs / freeAt, longestWaitMs };
