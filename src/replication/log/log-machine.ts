@@ -14,7 +14,16 @@ import type { MembershipChange } from './replicated-log.ts';
  */
 export type LogMachineCommand<Entry> =
   /** Replicate payloads, each as one entry, in this order. Answered by `accepted` or `refused` with the same id. */
-  | { readonly type: 'propose'; readonly id: number; readonly payloads: readonly Uint8Array[] }
+  | {
+      readonly type: 'propose';
+      readonly id: number;
+      readonly payloads: readonly Uint8Array[];
+      /**
+       * The id of the last proposal that the host knew to be refused when it took the first of these payloads. If a later
+       * one was refused as `overloaded`, so is this one, which would otherwise overtake it.
+       */
+      readonly lastRefused?: number;
+    }
   /** Find an index from which a read is linearizable. Answered by `readable` or `refused` with the same id. */
   | { readonly type: 'read'; readonly id: number }
   /**

@@ -25,6 +25,7 @@ interface Proposal<Result> extends OpenCall<Result> {
 interface Batch<Result> {
   readonly payloads: Uint8Array[];
   readonly proposals: Proposal<Result>[];
+  readonly lastRefused: number;
   bytes: number;
 }
 
@@ -43,7 +44,9 @@ export interface ProposalsOptions {
   /** Returns the id of the next request to the machine. */
   readonly nextId: () => number;
   /** Gives the machine a batch. The answer comes through {@link Proposals.accepted} or {@link Proposals.refused}. */
-  readonly submit: (id: number, payloads: readonly Uint8Array[]) => void;
+  readonly submit: (id: number, payloads: readonly Uint8Array[], lastRefused: number) => void;
+  /** Called when proposals are refused for any reason. @internal */
+  readonly onRefused?: () => void;
 }
 
 /**
@@ -59,6 +62,8 @@ export class Proposals<Result> {
   #openBatch: Batch<Result> | null = null;
   /** How long successful proposals took, in seconds. */
   readonly seconds = new Histogram(LATENCY_BUCKETS_SECONDS);
+  /** The id of the last batch that the machine has refused. */
+  #lastRefused = 0;
   #startedCount = 0;
   #forwardedCount = 0;
 
@@ -112,7 +117,10 @@ export class Proposals<Result> {
     this.#startedCount++;
     const batch = this.#openBatch ?? this.#startBatch();
     const bytes = batch.bytes + this.#options.bytesOf(payload);
-    if (bytes > this.#options.maxBytes && batch.payloads.length > 0) throw this.overloaded();
+    if (bytes > this.#options.maxBytes && batch.payloads.length > 0) {
+      this.#options.onRefused?.();
+      throw this.overloaded();
+    }
     batch.bytes = bytes;
     batch.payloads.push(copyBytes(payload)); // copied, because the log keeps it for lagging followers
     proposal.term = 0;
@@ -122,14 +130,14 @@ export class Proposals<Result> {
   }
 
   #startBatch(): Batch<Result> {
-    const batch: Batch<Result> = { payloads: [], proposals: [], bytes: 0 };
+    const batch: Batch<Result> = { payloads: [], proposals: [], lastRefused: this.#lastRefused, bytes: 0 };
     this.#openBatch = batch;
     inMicrotask(() => {
       if (this.#openBatch !== batch) return;
       this.#openBatch = null;
       const id = this.#options.nextId();
       this.#batches.set(id, batch.proposals);
-      this.#options.submit(id, batch.payloads);
+      this.#options.submit(id, batch.payloads, batch.lastRefused);
     });
     return batch;
   }
@@ -151,8 +159,11 @@ export class Proposals<Result> {
   /** Reports that the machine refused a batch. Ids of other requests are ignored. */
   refused(id: number, reason: () => QuorateError): void {
     const batch = this.#batches.get(id);
+    if (batch === undefined) return;
     this.#batches.delete(id);
-    for (const proposal of batch ?? []) proposal.reject(reason());
+    this.#lastRefused = Math.max(this.#lastRefused, id);
+    this.#options.onRefused?.();
+    for (const proposal of batch) proposal.reject(reason());
   }
 
   /** Returns the error for a proposal that is refused because the queue is full. */

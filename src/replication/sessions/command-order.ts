@@ -32,12 +32,12 @@ export class CommandOrder {
     return true;
   }
 
-  /** Takes back a command that was not proposed after all, and its successors. */
+  /** Takes back a command that its client will send again, and its successors. */
   retract({ session, sequence }: OrderedCommand): void {
-    if (sequence <= (this.#admitted.get(session) ?? 0)) this.#admitted.delete(session);
+    if (sequence <= (this.#admitted.get(session) ?? 0)) this.#admitted.set(session, sequence - 1);
   }
 
-  /** Call it when the leader changes: the admitted commands that are not applied yet may be lost. */
+  /** Call it when admitted commands may be lost: the leader has changed, or the log has refused a proposal. */
   forget(): void {
     this.#admitted.clear();
   }

@@ -36,6 +36,8 @@ export interface Proposer<Result = unknown> {
   readonly passesLateAnswers?: boolean | undefined;
   /** Whether no retry through this proposer can overcome an error. @internal */
   readonly isFinal?: ((error: unknown) => boolean) | undefined;
+  /** If the servers evict sessions: how long a session must have been idle, in milliseconds. @internal */
+  readonly evictsAfterMs?: number | undefined;
 }
 
 /** Proposes one attempt of a call. A custom proposer gets only the documented arguments. */
@@ -196,6 +198,16 @@ export class RetryingCall<Call, Result> implements RetriedCall {
     this.#isSettled = this.isEnded = true;
     this.#cancelBackoff?.();
     this.#earlierAttempts?.end();
+  }
+
+  /** Whether the call waits to be sent again. */
+  get isBackingOff(): boolean {
+    return this.#cancelBackoff !== null;
+  }
+
+  /** The error of the last attempt that is retried. */
+  get lastFailure(): unknown {
+    return this.#lastFailure;
   }
 
   trackLate(request: LateRequest): void {

@@ -22,6 +22,7 @@ import { CommandOrder, outOfOrderError } from './command-order.ts';
 import { IdleTime } from './idle-time.ts';
 import type { SessionLimits } from './limits.ts';
 import { NO_RESULT, CachedResult } from './cached-result.ts';
+import { isWorthRepeating } from './retrying-call.ts';
 import { FIRST_RULES, NEWEST_RULES, requireKnownRules } from './rules.ts';
 import {
   encodeSessionCommand,
@@ -188,7 +189,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
       setWarner: (nodeWarner) => (this.#warnOnce = nodeWarner),
       setProposer: (node) => {
         this.#idleTime.propose = (command) => node.propose(command);
-        node.on('leader', () => this.leaderChanged());
+        node.on('leader', () => this.proposalsLost());
       },
     });
   }
@@ -237,8 +238,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     // A retry only fetches the cached result. A check that depends on the state might reject it by now.
     if (command?.type === 'command' && this.#table.find(command.session)?.results.get(command.sequence)) return;
     const payload = command !== null && 'payload' in command ? command.payload : null;
-    if (payload !== null) runCheckCommand(this.#machine, payload);
-    if (!this.#admit(command)) throw outOfOrderError();
+    this.admitChecked([command], () => void (payload !== null && runCheckCommand(this.#machine, payload)));
   }
 
   /** Whether a command may enter the log now, in which case the caller must propose it. See {@link CommandOrder}. */
@@ -246,15 +246,25 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     return command?.type !== 'command' || this.#order.admit(command, this.#table);
   }
 
-  /** Whether a batch of commands may enter the log now. They are admitted together or not at all. */
-  admitAll(commands: readonly (SessionCommand | null)[]): boolean {
-    if (commands.every((command) => this.#admit(command))) return true;
-    for (const command of commands) if (command?.type === 'command') this.#order.retract(command);
-    return false;
+  /**
+   * Admits the commands of one entry, and then checks them. A command that is rejected for good stays admitted, since
+   * its successors must not wait for it. The commands of a rejected batch are sent again, one by one.
+   *
+   * @throws QuorateError with code `overloaded` if a command is ahead of its predecessor; any error of `check`
+   */
+  admitChecked(commands: readonly (SessionCommand | null)[], check: () => void): void {
+    try {
+      if (!commands.every((command) => this.#admit(command))) throw outOfOrderError();
+      check();
+    } catch (error) {
+      if (commands.length > 1 || isWorthRepeating(error))
+        for (const command of commands) if (command?.type === 'command') this.#order.retract(command);
+      throw error;
+    }
   }
 
-  /** Call it when the leader changes. */
-  leaderChanged(): void {
+  /** Also call it when the leader changes. */
+  proposalsLost(): void {
     this.#order.forget();
   }
 

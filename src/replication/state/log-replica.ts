@@ -174,7 +174,8 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
     listeners.add(() => this.#maintenance.applied()).add(() => this.capacity.checkSoon());
     node.on('members', () => this.#clusterChanged());
     node.on('leader', () => {
-      machine.leaderChanged();
+      machine.proposalsLost();
+      this.#service.leaderChanged();
       this.#clusterChanged();
       leaderNotifier.leaderChanged();
     });

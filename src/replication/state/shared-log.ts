@@ -63,6 +63,10 @@ export class SharedMachine implements Machine {
     for (const machine of this.#machinesOf(tagOf(entry))) machine.checkCommand!(stripTag(entry));
   }
 
+  proposalsLost(): void {
+    for (const machine of this.#machines) machine.proposalsLost?.();
+  }
+
   firstCommand(): Uint8Array {
     return joinBytes([Uint8Array.of(TAG), this.#machines[0]!.firstCommand!()]);
   }

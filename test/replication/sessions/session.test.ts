@@ -13,6 +13,7 @@ import {
 import { NotLeaderError } from '../../../src/entries/raft.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import {
+  encodeSessionCommand,
   parseSessionCommand,
   type OrderedCommand,
   type SessionCommand,
@@ -887,4 +888,34 @@ describe('a session with large commands', () => {
     propose(bytes('small'));
     expect(session.status()).toMatchObject({ outstanding: 1, waiting: 10 });
   });
+});
+
+describe('after more idle time than the session timeout', () => {
+  it.each(['has forgotten', 'still has'])(
+    'a lost first request does no harm if the log %s the session',
+    async (state) => {
+      const proposer = new ScriptedProposer();
+      const session = await proposer.open();
+      await session.propose(bytes('a'));
+      await proposer.clock.run(2 * 3_600_000);
+      if (state === 'has forgotten')
+        await proposer.log.appendOne(encodeSessionCommand({ type: 'close', stampMs: 0, session: session.number }));
+      proposer.fates = ['lost'];
+      await Promise.all([session.propose(bytes('b')), proposer.clock.run(1000)]);
+      expect(proposer.lines).toEqual(['a', 'b']);
+    },
+  );
+});
+
+it('a command is not sent again if its session may have been evicted after a duplicate of it was applied', async () => {
+  const proposer = Object.assign(new ScriptedProposer(), { evictsAfterMs: 1000 });
+  const session = await proposer.open();
+  proposer.fates = ['pending'];
+  const failure = session.propose(bytes('a')).catch((error: unknown) => error);
+  await proposer.log.appendOne(encodeSessionCommand(proposer.attempts[0]!));
+  await proposer.clock.run(1000);
+  await proposer.log.appendOne(encodeSessionCommand({ type: 'close', stampMs: 0, session: session.number }));
+  proposer.pending[0]!();
+  expect(await failure).toMatchObject({ code: 'session-expired', outcome: 'unknown' });
+  expect(proposer.lines).toEqual(['a']);
 });

@@ -53,6 +53,21 @@ it('a new client takes the place of the longest idle session, whose client then 
   expect(replicas[0]!.status().sessions.sessions).toBe(3);
 });
 
+it('a new client waits while all sessions are in use', async () => {
+  const { time, replicas, client } = await start({ a: { maxSessions: 2 } });
+  const regular = client('regular');
+  await time.settled(regular.state.vote());
+  await time.clock.run(1);
+  const voted = vi.fn();
+  const newcomer = client('newcomer').state.vote().then(voted);
+  for (let round = 0; round < 30; round++) {
+    await time.settled(Promise.all([regular.state.vote(), replicas[0]!.state.vote()]));
+    await time.clock.run(100);
+  }
+  expect(voted).not.toHaveBeenCalled();
+  await time.settled(newcomer);
+});
+
 it('a burst of more clients than `maxSessions` has each command applied once', async () => {
   const limits = { maxSessions: 20 };
   const { time, client } = await start({ a: limits, b: limits, c: limits });

@@ -149,7 +149,7 @@ function recordPeerContact(server: Server, id: NodeId): PeerState | undefined {
 export function runCommand(server: Server, command: LeaderLogCommand): void {
   switch (command.type) {
     case 'propose':
-      return propose(server, command.id, command.payloads);
+      return propose(server, command.id, command.payloads, command.lastRefused);
     case 'proposeInOrder':
       return proposeInOrder(server, command);
     case 'read':

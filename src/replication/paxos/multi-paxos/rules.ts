@@ -106,7 +106,7 @@ function peerOf({ state }: Node, id: NodeId): PeerState | undefined {
 export function runCommand(node: Node, command: MultiPaxosCommand): void {
   switch (command.type) {
     case 'propose':
-      return propose(node, command.id, command.payloads);
+      return propose(node, command.id, command.payloads, command.lastRefused);
     case 'read':
       return reads.read(node, command.id);
     case 'changeMembers':

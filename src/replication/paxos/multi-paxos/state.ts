@@ -94,6 +94,8 @@ export interface MultiPaxosState extends LogMachineState {
   chosenBefore: number;
   /** On leaders: bytes of entries that still wait to be chosen, stored or applied here. */
   openBytes: number;
+  /** The id of the last proposal that did not fit into `maxOpenBytes`; 0 if there was none. */
+  overflowedId: number;
 
   /** The maximum bytes of entries in one message, by receiving member, where the host has set a limit. */
   limits?: Record<NodeId, number>;
@@ -232,6 +234,7 @@ export function initialState(options: MultiPaxosOptions): MultiPaxosState {
     electedIn: 0,
     chosenBefore: 0,
     openBytes: 0,
+    overflowedId: 0,
     settledIndex: 0,
     lastApplied: 0,
     applying: 0,

@@ -284,6 +284,10 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
     if (!isCommand(command)) this.#store.checkCommand?.(command);
   }
 
+  proposalsLost(): void {
+    this.#store.proposalsLost?.();
+  }
+
   restoredFromBackup(index: number): void | Promise<void> {
     this.state.skipTo(index);
     return this.#store.restoredFromBackup?.(index);
