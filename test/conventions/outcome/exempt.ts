@@ -91,7 +91,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     WorkflowStep.closeInbox WorkflowStep.select`,
   'does not reject because of its server: it falls back, or repeats the request in the background': `
     ExpressRateLimitStore.decrement ExpressRateLimitStore.increment ExpressRateLimitStore.resetKey FleetCache.clear
-    FleetCache.delete GroupMember.query Membership.query RedisRateLimiter.consume ReplicaRouter.noteWrite
+    FleetCache.delete Membership.query RedisRateLimiter.consume ReplicaRouter.noteWrite
     SharedRateLimiter.allow SharedRateLimiter.charge SharedRateLimiter.consume SharedRateLimiter.refund
     SharedRateLimiter.reset`,
   'changes only the memory of this process': `
