@@ -236,12 +236,27 @@ describe('a CRDT replica on a source', () => {
   const open = async (scene: Scene, id: string, members: MemberSource | string[]) =>
     scene.own(await openMergeReplica({ ...scene.options, transport: scene.transport(id), shape, members }));
 
-  it.each([[[]], [[A]]])('keeps waiting for a silent peer when the list becomes %j', async (list) => {
+  it.each([[[]], [[A]]])(
+    'becomes ready when discovery drops a peer that never answered, and lists %j',
+    async (list) => {
+      const scene = new Scene();
+      const { source, set } = manualSource([B]);
+      const replica = await open(scene, A, source);
+      await scene.run(2000);
+      set(list);
+      await scene.settle(replica.ready());
+      expect(replica.status().peers).toEqual([]);
+    },
+  );
+
+  it('keeps waiting for its peers when the list is empty only briefly', async () => {
     const scene = new Scene();
     const { source, set } = manualSource([B]);
     const replica = await open(scene, A, source);
-    await scene.run(2000);
-    set(list);
+    await scene.run(100);
+    set([]);
+    await scene.run(4000);
+    set([B]);
     await expect(scene.settle(replica.ready({ timeoutMs: 20_000 }))).rejects.toMatchObject({ code: 'timeout' });
   });
 

@@ -106,6 +106,7 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
         evictOldest(this.#savedHandshakes.set(from, message.first), MAX_UNLISTED);
       return;
     }
+    if (message.type === 'seen') this.window.recordReport(from, message);
     const isStarting = now - (this.#firstContactAt ??= now) < this.#giveUpAfterMs;
     if (isStarting && peer.run === null && message.type !== 'missing')
       this.#vectorAtStart = mergeVectors(this.#vectorAtStart, message.type === 'seen' ? message.seen : message.after);
@@ -121,7 +122,15 @@ export class ChangingGroupMachine extends CausalBroadcastMachine {
   #reportSeen(to: NodeId, asks: boolean): void {
     const { peers, run, seen } = this.state();
     const { run: knows, first } = peers[to]!;
-    this.send(to, { type: 'seen', seen: { ...seen }, run, knows, first, asks });
+    this.send(to, {
+      type: 'seen',
+      seen: { ...seen },
+      run,
+      knows,
+      first,
+      asks,
+      ...(this.window.isClosing && { closing: true }),
+    });
   }
 
   #hasValuesInTransit(id: NodeId): boolean {

@@ -27,6 +27,8 @@ export interface BroadcastSeen {
   readonly first: number;
   /** Whether the receiver should reply with what it has seen. */
   readonly asks: boolean;
+  /** Set while the sender closes, so that no burst waits for it afterwards. */
+  readonly closing?: true;
 }
 
 /** A member asks for values that it lacks. @group Machine */
@@ -68,8 +70,8 @@ function parseValue(message: Partial<BroadcastValue>): BroadcastValue | undefine
   return { type: 'value', sender, number, after, value };
 }
 
-function parseSeen({ seen, run, knows, first, asks }: Partial<BroadcastSeen>): BroadcastSeen | undefined {
+function parseSeen({ seen, run, knows, first, asks, closing }: Partial<BroadcastSeen>): BroadcastSeen | undefined {
   if (!isVersionVector(seen) || !isCount(run) || !(knows === null || isCount(knows))) return undefined;
   if (!isCount(first) || first === 0 || typeof asks !== 'boolean') return undefined; // values are numbered from 1
-  return { type: 'seen', seen, run, knows, first, asks };
+  return { type: 'seen', seen, run, knows, first, asks, ...(closing === true && { closing }) };
 }

@@ -3,6 +3,7 @@
  * further than that ahead of a peer that is still receiving.
  */
 import type { NodeId } from '../../base/core/node-id.ts';
+import type { BroadcastSeen } from './messages.ts';
 import type { BroadcastState } from './state.ts';
 
 /** How long a silent peer holds back the values of a closing sender. A reconnect, or a first answer, takes less. */
@@ -24,10 +25,16 @@ export class SendWindow {
   readonly #size: number;
   readonly #giveUpAfterMs: number;
   readonly #peers = new Map<NodeId, Progress>();
+  /** The run of each peer that has said that it closes. */
+  readonly #closedRuns = new Map<NodeId, number>();
 
   constructor(size: number, giveUpAfterMs: number) {
     this.room = this.#size = size;
     this.#giveUpAfterMs = giveUpAfterMs;
+  }
+
+  recordReport(from: NodeId, { run, closing }: BroadcastSeen): void {
+    if (closing) this.#closedRuns.set(from, run);
   }
 
   /** Computes `room`. A peer that has stopped confirming values does not count, or it would stall all the others. */
@@ -36,13 +43,15 @@ export class SendWindow {
     const waitMs = this.isClosing ? CLOSING_WAIT_MS : this.#giveUpAfterMs;
     this.room = this.#size;
     for (const peer of this.#peers.keys()) if (peers[peer] === undefined) this.#peers.delete(peer);
+    for (const [peer, run] of this.#closedRuns) if (peers[peer]?.run !== run) this.#closedRuns.delete(peer);
     for (const peer in peers) {
       const { known, first } = peers[peer]!;
       const confirmed = Math.max(known[id] ?? 0, first - 1);
       let progress = this.#peers.get(peer);
       if (progress?.lacksValues !== true || confirmed !== progress.confirmed)
         this.#peers.set(peer, (progress = { confirmed, at: now, lacksValues: confirmed < sent }));
-      if (now - progress.at < waitMs) this.room = Math.min(this.room, this.#size - (sent - confirmed));
+      if (now - progress.at < waitMs && !this.#closedRuns.has(peer))
+        this.room = Math.min(this.room, this.#size - (sent - confirmed));
     }
   }
 }

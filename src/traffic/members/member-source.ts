@@ -39,7 +39,7 @@ export interface MemberSource extends AsyncIterable<readonly NodeId[] | readonly
    */
   readonly isKnownWithSuspected?: () => boolean;
   /**
-   * Whether a member has announced that it leaves. Others that drop out of the list may still run.
+   * Whether a member has announced that it leaves. Only a source that also drops unreachable members has this.
    *
    * @internal
    */

@@ -66,3 +66,12 @@ it('a custom transport limits the cluster name to 255 characters', () => {
   const parsed = [255, 256].map((length) => parsePacket(encodePacket({ ...packet, cluster: 'x'.repeat(length) })));
   expect(parsed).toMatchObject([packet, null]);
 });
+
+it.each([
+  ['a reset connection', { code: 'ECONNRESET' }, true],
+  ['the status 400', { response: { status: 400 } }, true],
+  ['a refused connect', { cause: Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }) }, false],
+  ['the status 503', { response: { status: 503 } }, false],
+])('an error of `send` with %s (%j) may mean that the packet is too large: %s', (_name, fields, expected) => {
+  expect(failureOfError(Object.assign(new Error('failed'), fields)).mayBeTooLarge).toBe(expected);
+});

@@ -545,6 +545,14 @@ describe('a second process with the id of a peer that has an address', () => {
     ]);
   });
 
+  it('replaces the first process once the peer has its new address', async () => {
+    const { b, start } = await setUp();
+    const moved = start();
+    b.setAddress('a', 'elsewhere');
+    await pass(3000);
+    expect(isConnected(moved)).toBe(true);
+  });
+
   it('connects without an error if the first process has vanished', async () => {
     const { wire, onError, start } = await setUp();
     wire.cut('a');

@@ -15,7 +15,7 @@ function setup(members = ['a', 'b']) {
   const received: unknown[] = [];
   b.on('value', (value) => received.push(value));
   const values = Array.from({ length: 500 }, (_, index) => index);
-  return { clock, network, a, received, values, sendAll: () => values.forEach((value) => a.send(value)) };
+  return { clock, network, open, a, received, values, sendAll: () => values.forEach((value) => a.send(value)) };
 }
 
 it('delivers a burst of many times `maxKept` values without waiting for timers', async () => {
@@ -41,6 +41,16 @@ it('holds a burst back only for `giveUpAfterMs` if a member is down', async () =
   const { clock, received, values, sendAll } = setup(['a', 'b', 'down']);
   sendAll();
   await clock.run(11_000);
+  expect(received).toEqual(values);
+});
+
+it('does not hold a burst back for a member that has closed', async () => {
+  const { clock, open, received, values, sendAll } = setup(['a', 'b', 'c']);
+  const c = open('c');
+  await clock.run(1000);
+  await Promise.all([c.close(), clock.run(100)]);
+  sendAll();
+  await clock.run(190);
   expect(received).toEqual(values);
 });
 

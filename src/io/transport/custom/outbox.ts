@@ -210,6 +210,7 @@ export class Outbox {
 
   #settle(packet: PendingPacket, failure: SendFailure | null): void {
     const { message, bytes } = packet;
+    if (failure === null && this.peer.isDown) this.support.recordPacket(); // an outage explains an unanswered question
     if (failure === null) this.peer.recordSuccess(bytes);
     if (this.#recent.delete(packet)) message.lane.windowBytes -= bytes;
     else if (!this.#late.delete(packet)) return; // it has been counted as lost

@@ -2,8 +2,9 @@
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { responseStatusOf } from '../../../base/core/http-status.ts';
+import { failedBeforeSending } from '../../../base/core/network-errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { reasonWithCauses } from '../../../base/core/reason.ts';
+import { causesOf, reasonWithCauses } from '../../../base/core/reason.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import type { PeerProblem } from '../../../base/core/transport.ts';
 
@@ -53,7 +54,8 @@ export function failureOfError(error: unknown): SendFailure {
     problem: { reason: 'unreachable', message: reasonWithCauses(error), remedy },
     isExpected,
     isTooLarge,
-    mayBeTooLarge: true,
+    // A carrier may reset the connection at a large packet, but a failed connect or a busy server says nothing of size.
+    mayBeTooLarge: !TEMPORARY_STATUSES.includes(status as number) && !causesOf(error).some(failedBeforeSending),
   };
 }
 

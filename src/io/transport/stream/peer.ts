@@ -21,6 +21,8 @@ export class Peer {
   address: string | null = null;
   /** Whether the address has changed since the peer connected. */
   hasNewAddress = false;
+  /** Whether that change replaced an earlier address, so that a process at the new address is expected. */
+  hasMoved = false;
   /** The open connection that carries messages. */
   connection: Connection | null = null;
   /** The connections that this side is dialing. */
@@ -64,9 +66,9 @@ export class Peer {
     return incarnation === this.#incarnation;
   }
 
-  /** Whether another process than this incarnation is connected, and not silent. */
+  /** Whether another process than this incarnation is connected and not silent, and the peer has not moved. */
   isHeldAgainst(incarnation: string): boolean {
-    return this.isResponsive && !this.isSameProcess(incarnation);
+    return this.isResponsive && !this.hasMoved && !this.isSameProcess(incarnation);
   }
 
   recordClash(now: number): void {

@@ -41,6 +41,8 @@ export class JoinLeaveTracker {
   readonly #unavailablePeers = new Set<NodeId>();
   /** Peers that have sent a message and have not said that they are closing, whether or not they are still listed. */
   readonly #runningPeers = new Set<NodeId>();
+  /** Whether a listed peer has ever sent a message. */
+  hasHeardPeer = false;
   readonly #waits: PeerWaits;
   /** The other replicas; `null` until the first peer list arrives. */
   #peers: readonly NodeId[] | null = null;
@@ -106,6 +108,7 @@ export class JoinLeaveTracker {
 
   onMessage(peer: NodeId, phase: MergePhase | undefined): void {
     if (!this.#startingPeers.has(peer)) this.#quietSince = this.#clock.now();
+    this.hasHeardPeer = true;
     if (phase === 'closing') {
       this.onClosing(peer);
       return this.onPeerLost(peer);
