@@ -146,7 +146,7 @@ export const hashingMutants: readonly Mutant[] = [
     name: 'a hash that returns a non-number places all keys on one node',
     suite: 'test/base/hashing/wrong-functions.test.ts',
     file: 'base/hashing/key.ts',
-    find: 'if (Number.isInteger(value)) return',
+    find: 'if (Number.isInteger(value) && Math.abs(value) <= 2 ** 64) return',
     replace: 'return',
   },
   {

@@ -59,7 +59,7 @@ export const messagesMutants: readonly Mutant[] = [
     name: 'a relay treats a 503 response as a success',
     suite: outbox,
     file: `${folder}/message.ts`,
-    find: 'if (ok !== false)',
+    find: 'if (ok !== false && failedStatusOf(answer) === undefined)',
     replace: 'if (ok !== null)',
   },
   {
