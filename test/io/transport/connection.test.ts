@@ -182,3 +182,15 @@ it.each([true, false])(
     expect(connection.ended).toBe(waits);
   },
 );
+
+it('a connection that is closed during a write passes its queued data to the stream before ending it', async () => {
+  const { connection, write } = openConnection();
+  const end = vi.spyOn(connection.stream, 'end');
+  for (const byte of [1, 2]) {
+    connection.send(channel('c'), Uint8Array.of(byte));
+    await Promise.resolve();
+  }
+  void connection.close(1000);
+  expect(write.mock.calls.map(([bytes]) => bytes.at(-1))).toEqual([1, 2]);
+  expect(write.mock.invocationCallOrder[1]).toBeLessThan(end.mock.invocationCallOrder[0]!);
+});

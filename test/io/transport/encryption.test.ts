@@ -197,3 +197,21 @@ it('`RecordCipher` replaces its key after `recordsPerKey` records, at the same r
   expect(openAll(2)).toEqual([1, 2, 3, 4, 5]);
   expect(openAll(100)).toEqual([1, 2, undefined, undefined, undefined]);
 });
+
+it('`RecordCipher` derives each key from the previous one', () => {
+  const secondRecord = (): Uint8Array => {
+    const cipher = new RecordCipher({ sending: randomBytes(32), receiving: randomBytes(32) }, 1);
+    cipher.seal(Uint8Array.of(1));
+    return cipher.seal(Uint8Array.of(1));
+  };
+  expect(secondRecord()).not.toEqual(secondRecord());
+});
+
+it('an encrypted connection sends a keep-alive when a whole record holds only part of a message', async () => {
+  const [a, b] = await shakeHands();
+  a.connection.send({ name: 'c', number: 1, queueName: 'c', hasFlowControl: true }, new Uint8Array(70_000));
+  await spinUntil(() => a.written.length > 0);
+  const records = Buffer.from(a.written[0]!);
+  b.listener.data(records.subarray(0, 4 + records.readUInt32BE()));
+  expect([b.received, b.connection.queuedBytes]).toEqual([[], 6]);
+});

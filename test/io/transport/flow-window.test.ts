@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { FlowWindow } from '../../../src/io/transport/flow-window.ts';
+import { FlowWindow, WindowSize } from '../../../src/io/transport/flow-window.ts';
+import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.ts';
 import { VirtualWire } from './virtual-wire.ts';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -51,4 +52,42 @@ it('a message overtakes bulk data that the operating system would have accepted,
   await vi.advanceTimersByTimeAsync(60_000);
   expect(arrived).toHaveLength(61);
   expect(arrived.indexOf('beats')).toBeLessThan(10);
+});
+
+it('a `WindowSize` at most doubles at each delivery, and shrinks when the link slows down', () => {
+  const size = new WindowSize(1000);
+  const sizes = [1, 1, 1, 10_000].map((elapsedMs) => (size.record(size.bytes, elapsedMs), size.bytes));
+  expect(sizes).toEqual([2000, 4000, 8000, 1000]);
+});
+
+it('a channel with `hasFlowControl` does not wait for receipts', async () => {
+  const wire = new VirtualWire();
+  const a = wire.node('a', { addresses: { b: 'b' } });
+  wire.node('b');
+  await vi.advanceTimersByTimeAsync(1000);
+  wire.pause('b');
+  const [files, log] = [a.channel('files'), a.channel('log', { hasFlowControl: true })];
+  const queuedBytes = () => a.status().peers[0]!.queuedBytes;
+  for (let i = 0; i < 30; i++) files.send('b', new Uint8Array(60_000));
+  await vi.advanceTimersByTimeAsync(0);
+  const heldBytes = queuedBytes();
+  log.send('b', 1);
+  await vi.advanceTimersByTimeAsync(0);
+  expect(heldBytes).toBeGreaterThan(0);
+  expect(queuedBytes()).toBe(heldBytes);
+});
+
+it('the response of an RPC stream does not overtake its queued items', async () => {
+  const wire = new VirtualWire();
+  wire.bytesAtATime = 125_000;
+  const files = defineService('files', { download: method({ output: type<Uint8Array>(), stream: 'server' }) });
+  const download = () => Array.from({ length: 30 }, () => new Uint8Array(60_000));
+  rpcServer({ services: [implement(files, { download })] }).listen(wire.node('b'));
+  const client = rpcClient({ transport: wire.node('a', { addresses: { b: 'b' } }), servers: ['b'] });
+  await vi.advanceTimersByTimeAsync(1000);
+  const [items] = await Promise.all([
+    Array.fromAsync(client.service(files).download()),
+    vi.advanceTimersByTimeAsync(20_000),
+  ]);
+  expect(items.length).toBe(30);
 });

@@ -331,3 +331,10 @@ describe('the `secret` option', () => {
     expect(createProver(null)).toBeNull();
   });
 });
+
+it('the encryption keys differ from each other, and from the proofs that are sent in the clear', async () => {
+  const transcript = { dialer: Uint8Array.of(1), acceptor: Uint8Array.of(2) };
+  const prover = createProver(SECRET)!;
+  const signed = [await prover.sign('dialer', transcript), await prover.sign('acceptor', transcript)];
+  expect(new Set(signed.flatMap(({ proof, key }) => [proof.join(), key.join()])).size).toBe(4);
+});

@@ -128,3 +128,21 @@ it('`cluster start` prints a problem only when two consecutive checks detect it'
   status.mockRestore();
   expect(printed).toEqual(['', '', '', 'PROBLEM', '', 'resolved', '', '', 'PROBLEM']);
 });
+
+it('`cluster start` accepts a member address beyond loopback without a secret only with --no-secret', async () => {
+  const [port] = await freePorts(1);
+  const flags = ['--id', 'a', '--member', `a=0.0.0.0:${port}`, '--listen', `127.0.0.1:${port}`];
+  const command = ['cluster', 'start', ...flags, '--directory', await temporaryDirectory()];
+  expect((await quorate(...command)).error).toContain('secret is not set');
+  const { printed, code } = start([...command, '--no-secret']);
+  await expect.poll(() => printed.out + printed.error, { interval: 2 }).toMatch(/a leads|secret/);
+  expect(printed.out).toContain('a leads');
+  latestSighupHandler()();
+  expect(await code).toBe(0);
+});
+
+it('`cluster start` refuses --no-secret together with --secret-file', async () => {
+  const flags = ['--id', 'a', '--member', 'a=127.0.0.1:0', '--directory', await temporaryDirectory(), '--no-secret'];
+  const { error } = await quorate('cluster', 'start', ...flags, '--secret-file', await fileWith('x'.repeat(32)));
+  expect(error).toContain('--no-secret contradicts --secret-file');
+});
