@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from '../../../src/entries/core.ts';
+import { systemClock, TimeoutError } from '../../../src/entries/core.ts';
 import { createTransport, type CustomTransportOptions } from '../../../src/entries/transport/custom.ts';
 import { encodePacket, parsePacket } from '../../../src/io/transport/custom/packet.ts';
 import { ECHO_CHANNEL, PROBE_CHANNEL } from '../../../src/io/transport/custom/part-support.ts';
@@ -157,6 +157,37 @@ describe('a large message', () => {
     expect(received.at(-1)).toHaveLength(200_000);
   });
 
+  it('is not sent again after a timeout, because it may have arrived', async () => {
+    const { send, hasOnly } = setup((packet, deliver) => {
+      deliver();
+      return packet.length > 40_000 ? Promise.reject(new TimeoutError('the request', 1)) : undefined;
+    });
+    send(bytesOf(50_000));
+    await run(1000);
+    expect(hasOnly(bytesOf(50_000))).toBe(true);
+  });
+
+  it('is sent again in parts after a refusal, even if the queue is full', async () => {
+    const carry = async (packet: Uint8Array, deliver: () => void) =>
+      packet.length > 30_000 ? { status: 413 } : deliver();
+    const { send, received } = setup(carry, { maxQueuedBytes: 200_000 });
+    let count = 0;
+    while (send(bytesOf(50_000)) === null) count++;
+    await run(1000);
+    expect(received.length).toBe(count);
+  });
+
+  it('arrives after the carrier has lowered its limit', async () => {
+    let limit = Infinity;
+    const { send, received } = setup((packet, deliver) => (packet.length > limit ? { status: 413 } : deliver()));
+    send(bytesOf(50_000));
+    await run(10);
+    limit = 8000;
+    send(bytesOf(50_000));
+    await run(10);
+    expect(received.length).toBe(2);
+  });
+
   it('is sent whole to a peer that has been rolled back to 1.1.0', async () => {
     const { send, received, peer } = setup();
     send(bytesOf(200_000));
@@ -248,6 +279,12 @@ describe('a received part', () => {
     const body = encodePart({ ...part, ...change });
     transport.receive(encodePacket({ from: 'b', to: 'a', replyTo: '', channel: PART_CHANNEL, body }));
     expect(transport.status().refused).toEqual({ [reason]: 1 });
+  });
+
+  it("is not joined with another sender's part", () => {
+    const collector = new PartCollector(8192, () => {});
+    collector.add('b', part);
+    expect(collector.add('c', { ...part, offset: 1 })).toBeUndefined();
   });
 
   it('displaces the oldest unfinished message at the limit', () => {

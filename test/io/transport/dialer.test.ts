@@ -553,6 +553,16 @@ describe('a second process with the id of a peer that has an address', () => {
     expect(isConnected(moved)).toBe(true);
   });
 
+  it('never shows `same-id` if the first process has vanished', async () => {
+    const { wire, b, start } = await setUp();
+    wire.cut('a');
+    const nodes = [b, start()];
+    for (let step = 0; step < 60; step++) {
+      await pass(50);
+      expect(nodes.map((node) => node.status().peers[0]!.problem?.reason)).not.toContain('same-id');
+    }
+  });
+
   it('connects without an error if the first process has vanished', async () => {
     const { wire, onError, start } = await setUp();
     wire.cut('a');

@@ -91,3 +91,11 @@ it('the response of an RPC stream does not overtake its queued items', async () 
   ]);
   expect(items.length).toBe(30);
 });
+
+it('an idle connection accepts a message that takes nearly all of `maxQueuedBytes`', async () => {
+  const wire = new VirtualWire();
+  const a = wire.node('a', { addresses: { b: 'b' }, maxFrameBytes: 1_000_000, maxQueuedBytes: 1_010_000 });
+  wire.node('b');
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(a.channel('files').send('b', new Uint8Array(990_000))).toBe(true);
+});

@@ -11,6 +11,7 @@ import {
 } from '../../../src/io/transport/stream/hello.ts';
 import type { Secret } from '../../../src/io/transport/secrets.ts';
 import { createProver, type Prover } from '../../../src/io/transport/stream/prover.ts';
+import { RecordCipher } from '../../../src/io/transport/tcp/record-cipher.ts';
 
 const SECRET = 'correct horse battery staple';
 const codec = messagePackCodec();
@@ -337,4 +338,12 @@ it('the encryption keys differ from each other, and from the proofs that are sen
   const prover = createProver(SECRET)!;
   const signed = [await prover.sign('dialer', transcript), await prover.sign('acceptor', transcript)];
   expect(new Set(signed.flatMap(({ proof, key }) => [proof.join(), key.join()])).size).toBe(4);
+});
+
+it("an acceptor offers encryption even with the dialer's certificate, because a proxy may have presented it", async () => {
+  const certificate = { names: { ids: ['a'], hosts: [] }, problem: null };
+  const acceptor = new Handshake({ ...self('b', SECRET), Cipher: RecordCipher }, null, () => certificate);
+  const verdict = await acceptor.receive(new Handshake(self('a', SECRET), 'b', () => null).start('b'));
+  const [hello] = verdict.type === 'continue' ? verdict.send : [];
+  expect(parseHandshakeFrame(hello!)).toMatchObject({ hello: { features: expect.arrayContaining(['encryption']) } });
 });

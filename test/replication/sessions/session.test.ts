@@ -589,6 +589,18 @@ describe('an expired session', () => {
     expect(error).toMatchObject({ code: 'session-expired', outcome: 'failed', cause: { message: 'no way' } });
   });
 
+  it('is not reopened if another client has used its id and number since', async () => {
+    const proposer = new ScriptedProposer();
+    const session = await proposer.open();
+    await proposer.log.append(proposer.log.close(session.number));
+    const propose = proposer.propose.bind(proposer);
+    proposer.propose = async (command) => {
+      const answer = await propose(command);
+      return answer.type === 'opened' ? { ...answer, session: session.number, used: true } : answer;
+    };
+    expect(await failure(session.propose(bytes('x')))).toMatchObject({ cause: { code: 'session-in-use' } });
+  });
+
   it('is reopened by the next command after a failed reopen', async () => {
     const proposer = new ScriptedProposer();
     const session = await proposer.open({ repeat: () => false });
