@@ -28,6 +28,7 @@ function follower(maxUncommittedBytes = 1000) {
       new Promise((resolve, reject) => requests.push({ to, term, onReceipt, resolve, reject })),
     probe: vi.fn(() => new Promise(() => {})),
     awaitDrained: vi.fn(),
+    onClose(): void {},
   };
   const tuning = {
     id: 'b',
@@ -41,8 +42,11 @@ function follower(maxUncommittedBytes = 1000) {
     state as never,
     forwarding as never,
   );
-  function propose(command = LARGE): void {
-    queue.propose({ command, options: undefined, onReceipt() {}, onLeading() {} }).catch(() => {});
+  function propose(command = LARGE): { error?: unknown } {
+    const result: { error?: unknown } = {};
+    const reply = queue.propose({ command, options: undefined, onReceipt() {}, onLeading() {} });
+    reply.catch((error: unknown) => (result.error = error));
+    return result;
   }
   return { clock, state, requests, forwarding, propose };
 }
@@ -120,6 +124,34 @@ it.each([
   requests[0]!.reject(new RequestError(code, '', { outcome: 'failed' }));
   await clock.run(500);
   expect(requests).toHaveLength(count);
+});
+
+it('a proposal that a closing leader may have appended is not sent to the next leader', async () => {
+  const { clock, state, requests, propose } = follower();
+  const result = propose();
+  requests[0]!.reject(new RequestError('closed', '', { outcome: 'unknown' }));
+  Object.assign(state, { leader: 'c', currentTerm: 2 });
+  await clock.run(500);
+  expect([requests.length, result.error]).toMatchObject([1, { outcome: 'unknown' }]);
+});
+
+it('a proposal that is refused while the node closes rejects with `closed`', async () => {
+  const { clock, requests, forwarding, propose } = follower();
+  const result = propose();
+  requests[0]!.reject(new NotLeaderError(null));
+  forwarding.onClose();
+  await clock.run(0);
+  expect(result.error).toMatchObject({ code: 'closed' });
+});
+
+it('a proposal for a new leader waits briefly for the former leader to answer earlier proposals', async () => {
+  const { clock, state, requests, propose } = follower();
+  propose();
+  Object.assign(state, { leader: 'c', currentTerm: 2 });
+  propose();
+  expect(requests.map(({ to }) => to)).toEqual(['a']);
+  await clock.run(500);
+  expect(requests.map(({ to }) => to)).toEqual(['a', 'c']);
 });
 
 it('the window still limits commands whose transmission takes more than a tenth of `callTimeoutMs`', async () => {

@@ -10,7 +10,8 @@ function setUp(...writers: string[]) {
   const [store, clock, ask] = [new MergeStore(), new VirtualClock(60_000), vi.fn()];
   for (const run of writers) store.addEvent(run);
   const left = new Set<string>();
-  const tracker = new JoinLeaveTracker(store, 'own', clock, { isKnown: () => true, hasLeft: (id) => left.has(id) });
+  const list = { isKnown: () => true, hasLeft: (id: string) => left.has(id) };
+  const tracker = new JoinLeaveTracker(store, 'own', clock, list);
   tracker.setPeers(['a', 'b', 'c']);
   /** Returns a function that advances the clock, and reports whether the wait has ended. */
   const watch = (wait: Promise<unknown>) => {
@@ -19,7 +20,7 @@ function setUp(...writers: string[]) {
     return (ms: number) => clock.run(ms).then(() => isOver);
   };
   const ready = () => watch(tracker.ready(ask, new AbortController().signal));
-  return { store, left, clock, tracker, ask, ready, handOver: () => watch(tracker.handOver(ask)) };
+  return { store, list, left, clock, tracker, ask, ready, handOver: () => watch(tracker.handOver(ask)) };
 }
 
 it('an empty replica requests a sync every 250 ms until it has caught up with a running peer', async () => {
@@ -97,6 +98,15 @@ it.each([
     expect([await isReadyAfter(ms - 1), await isReadyAfter(1)]).toEqual([false, true]);
   },
 );
+
+it('a restored replica is not ready while its peers are unknown', async () => {
+  const { list, ready } = setUp('old');
+  list.isKnown = () => false;
+  const isReadyAfter = ready();
+  expect(await isReadyAfter(60_000)).toBe(false);
+  list.isKnown = () => true;
+  expect([await isReadyAfter(4000), await isReadyAfter(1000)]).toEqual([false, true]);
+});
 
 it('an aborted wait for readiness rejects, and stops asking', async () => {
   const { tracker, clock, ask } = setUp();

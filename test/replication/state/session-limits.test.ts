@@ -82,6 +82,10 @@ it.each([
   ['an announcement', plainCommand(encodeCall(announcement('a', [])))],
   ['a batch with session limits', encodeBatch([sessionLimits({}), sessionLimits({})])],
   [
+    'session limits behind an allowed command',
+    encodeBatch([encodeSessionCommand({ type: 'open', stampMs: 0, id: 'page' }), sessionLimits({})]),
+  ],
+  [
     'an announcement in a session',
     encodeSessionCommand({
       type: 'command',
