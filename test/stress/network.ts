@@ -1,7 +1,9 @@
 /** A network in virtual time for the stress scenarios. Whole nodes run on it, through custom transports. */
 import { seededRandom } from 'quorate/core';
 import type { VirtualClock } from 'quorate/testing';
-import { createTransport, type CustomTransport } from 'quorate/transport/custom';
+import type { CustomTransport } from 'quorate/transport/custom';
+import { checkCustomOptions } from '../../src/io/transport/custom/options.ts';
+import { CustomNode } from '../../src/io/transport/custom/transport.ts';
 
 export interface NetworkConditions {
   /** The bandwidth of each direction of a link. */
@@ -93,7 +95,8 @@ export class StressNetwork {
   connect(id: string): CustomTransport {
     const { maxMessageBytes = 8 << 20, maxQueuedBytes = 16 << 20, isOrdered = false } = this.conditions;
     const limits = { maxMessageBytes, maxQueuedBytes };
-    const transport = createTransport({ id, ...limits, send: (packet, to) => this.#send(id, to.id, packet) });
+    const options = checkCustomOptions({ id, ...limits, send: (packet, to) => this.#send(id, to.id, packet) });
+    const transport = new CustomNode(options, this.#clock);
     Object.assign(transport.channel('any').supports, { ordered: isOrdered }); // all channels share this object
     this.#transports.set(id, transport);
     return transport;

@@ -7,7 +7,7 @@ import type { Tables } from '../table.ts';
 
 const MACHINE = { make: 'a machine is given the options of its host, which has checked them' };
 
-/** Disconnects a member while its peer sends more values than `maxKept`. */
+/** Disconnects a member for longer than `giveUpAfterMs`, while its peer sends more values than `maxKept`. */
 async function loseValues(options: ReportOptions): Promise<void> {
   const [clock, network] = [new VirtualClock(), new MemoryNetwork()];
   const common = { members: ['a', 'b'], clock, maxKept: 1 };
@@ -16,7 +16,7 @@ async function loseValues(options: ReportOptions): Promise<void> {
   await clock.run(1000);
   network.disconnect('a', 'b');
   for (const value of [1, 2, 3]) a.send(value);
-  await clock.run(1000);
+  await clock.run(11_000);
   network.connect('a', 'b');
   await clock.run(30_000);
 }

@@ -282,13 +282,13 @@ describe('a received part', () => {
   });
 
   it("is not joined with another sender's part", () => {
-    const collector = new PartCollector(8192, () => {});
+    const collector = new PartCollector(systemClock, 8192, () => {});
     collector.add('b', part);
     expect(collector.add('c', { ...part, offset: 1 })).toBeUndefined();
   });
 
   it('displaces the oldest unfinished message at the limit', () => {
-    const collector = new PartCollector(8192, () => {});
+    const collector = new PartCollector(systemClock, 8192, () => {});
     for (const id of [1, 2, 3]) collector.add('b', { ...part, id });
     expect([3, 1].map((id) => collector.add('b', { ...part, id, offset: 1 }))).toEqual([
       Uint8Array.of(1, 1),

@@ -21,6 +21,8 @@ import { spinUntil } from '../../support/until.ts';
 
 const codec = messagePackCodec();
 const SECRET = 'a secret of more than sixteen bytes';
+/** How many unfinished handshakes a node with a low `maxConnections` allows. */
+const HANDSHAKES = 256;
 
 /** Builds a message frame for channel 1, which must have been named first. */
 const message = (value: unknown): Uint8Array => frame(1, codec.encode(value));
@@ -203,10 +205,10 @@ export function attackSuite(name: string, kind: StreamKind): void {
   describe(`${name}: protection against connection exhaustion and impersonation`, () => {
     afterEach(bench.reset);
 
-    it('evicts the oldest silent connection to admit a peer at `maxConnections`', async () => {
+    it('evicts the oldest silent connection to admit a peer', async () => {
       const a = await bench.node('a', { maxConnections: 8, handshakeTimeoutMs: 60_000 });
       const silent: RawConnection[] = [];
-      for (let i = 0; i < 8; i++) silent.push(await bench.dial(a));
+      for (let i = 0; i < HANDSHAKES; i++) silent.push(await bench.dial(a));
       const honest = await bench.client('honest', [a]);
       await honest.connected('a');
       await silent[0]!.closed;
@@ -219,7 +221,7 @@ export function attackSuite(name: string, kind: StreamKind): void {
       const comeBack = async (): Promise<void> => {
         while (attacking) await (await dialTcp(a)).closed;
       };
-      const attackers = Array.from({ length: 34 }, comeBack);
+      const attackers = Array.from({ length: HANDSHAKES + 2 }, comeBack);
       await untilRefused(a, 'too-many-connections', 40);
       const honest = await bench.client('honest', [a]);
       await honest.connected('a');
@@ -233,20 +235,22 @@ export function attackSuite(name: string, kind: StreamKind): void {
 
     it('admits a peer even if refused connections never hang up', async () => {
       const a = await bench.node('a', { maxConnections: 4, closeGraceMs: 60_000 });
-      for (let i = 0; i < 4; i++) {
+      for (let i = 0; i < HANDSHAKES; i++) {
         const bare = await bench.dial(a);
         bare.pause();
         bare.write(helloFrame({ cluster: 'other' }));
       }
-      await untilRefused(a, 'cluster', 4);
+      await untilRefused(a, 'cluster', HANDSHAKES);
       const honest = await bench.client('honest', [a]);
       await honest.connected('a');
     });
 
     it('never evicts a connection that has completed its handshake', async () => {
-      const a = await bench.node('a', { maxConnections: 2 });
+      const a = await bench.node('a', { maxConnections: 2, handshakeTimeoutMs: 60_000 });
       const [x, y] = [await openAs(a, 'x'), await openAs(a, 'y')];
-      for (let i = 0; i < 5; i++) await (await bench.dial(a)).closed;
+      const silent: RawConnection[] = [];
+      for (let i = 0; i < HANDSHAKES + 5; i++) silent.push(await bench.dial(a));
+      await silent[4]!.closed;
       expect(a.status().refused).toEqual({ 'too-many-connections': 5 });
       expect(a.status().peers.map(({ id }) => id)).toEqual(['x', 'y']);
       for (const bare of [x, y]) bare.reset();

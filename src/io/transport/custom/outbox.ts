@@ -4,8 +4,8 @@
  * heartbeat by a window at most, and cannot take its place in the queue.
  */
 import { copyBytes } from '../../../base/core/bytes.ts';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { systemClock, systemRandom } from '../../../base/core/system.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
+import { systemRandom } from '../../../base/core/system.ts';
 import { reportDrain, type DropReason } from '../../../base/core/transport.ts';
 import { WindowSize } from '../flow-window.ts';
 import { ECHO_CHANNEL, PartSupport, PROBE_CHANNEL } from './part-support.ts';
@@ -40,6 +40,7 @@ const MAX_FAILED_PARTS = 8;
 const OWN_CHANNELS = [PROBE_CHANNEL, ECHO_CHANNEL, PART_CHANNEL, MISSING_CHANNEL];
 
 export interface OutboxHost {
+  readonly clock: Clock;
   readonly maxQueuedBytes: number;
   /** The largest message that is sent in one packet, unless the carrier has refused that size. */
   readonly maxWholeBytes: number;
@@ -105,6 +106,7 @@ export class Outbox {
     this.peer = peer;
     this.#host = host;
     this.support = new PartSupport(
+      host.clock,
       (question) => void this.add(PROBE_CHANNEL, question),
       () => this.#sendFromAll(),
     );
@@ -200,7 +202,7 @@ export class Outbox {
 
   #sendPacket(message: Message, channel: string, body: Uint8Array): void {
     this.#inFlightBytes += body.length;
-    const packet = { message, bytes: body.length, sentAt: performance.now(), inFlightBytes: this.#inFlightBytes };
+    const packet = { message, bytes: body.length, sentAt: this.#host.clock.now(), inFlightBytes: this.#inFlightBytes };
     message.unfinished++;
     message.lane.windowBytes += packet.bytes;
     this.#recent.add(packet);
@@ -215,7 +217,7 @@ export class Outbox {
     if (this.#recent.delete(packet)) message.lane.windowBytes -= bytes;
     else if (!this.#late.delete(packet)) return; // it has been counted as lost
     this.#inFlightBytes -= bytes;
-    if (failure === null) this.#window.record(packet.inFlightBytes, performance.now() - packet.sentAt);
+    if (failure === null) this.#window.record(packet.inFlightBytes, this.#host.clock.now() - packet.sentAt);
     if (failure !== null) this.#fail(packet, failure);
     else if (message.split !== undefined) Object.assign(message.split, { failures: 0, hasSent: true });
     this.#finish(message);
@@ -256,7 +258,7 @@ export class Outbox {
   #keep(message: Message): void {
     const { id, hasSent } = message.split!;
     if (!hasSent) return this.#drop(message);
-    const at = performance.now();
+    const at = this.#host.clock.now();
     this.#kept.set(id, { message, at });
     this.#keptBytes += message.body.length;
     this.#forget(this.#isClosed ? Infinity : at);
@@ -272,7 +274,7 @@ export class Outbox {
 
   #scheduleCheck(): void {
     if (this.#isClosed) return;
-    this.#cancelCheck ??= systemClock.after(CHECK_EVERY_MS, () => {
+    this.#cancelCheck ??= this.#host.clock.after(CHECK_EVERY_MS, () => {
       this.#cancelCheck = undefined;
       this.#expire();
       if (this.#recent.size + this.#late.size + this.#kept.size > 0) this.#scheduleCheck();
@@ -281,7 +283,7 @@ export class Outbox {
 
   /** A promise of `send` may never settle, as when it waits for an acknowledgement from a peer that is down. */
   #expire(): void {
-    const now = performance.now();
+    const now = this.#host.clock.now();
     for (const packet of this.#recent) {
       if (now - packet.sentAt < LATE_MS) break;
       this.#recent.delete(packet);

@@ -3,7 +3,7 @@
  * 1.1.0 takes for an address probe, and returns unchanged. This release returns another body.
  */
 import { equalBytes } from '../../../base/core/bytes.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import type { Clock } from '../../../base/core/clock.ts';
 import { holdProcess } from '../../../base/waiting/process-hold.ts';
 
 export const PROBE_CHANNEL = 'quorate.address-probe';
@@ -27,6 +27,7 @@ export function answerTo(probe: Uint8Array): Uint8Array {
 export class PartSupport {
   /** `undefined` until the peer has answered. */
   joinsParts: boolean | undefined;
+  readonly #clock: Clock;
   readonly #ask: (question: Uint8Array) => void;
   readonly #onDecided: () => void;
   #answeredAt = -Infinity;
@@ -35,7 +36,8 @@ export class PartSupport {
   #isSilent = false;
   #endWait: (() => void) | undefined;
 
-  constructor(ask: (question: Uint8Array) => void, onDecided: () => void) {
+  constructor(clock: Clock, ask: (question: Uint8Array) => void, onDecided: () => void) {
+    this.#clock = clock;
     this.#ask = ask;
     this.#onDecided = onDecided;
   }
@@ -47,12 +49,12 @@ export class PartSupport {
 
   /** Called for each message that is large, or may have failed for its size. */
   refresh(): void {
-    const now = performance.now();
+    const now = this.#clock.now();
     const mustWait = !this.#isSilent && now - this.#answeredAt >= VALID_MS;
     if (!mustWait && now - this.#askedAt < ANSWER_MS) return;
     this.#askedAt = now;
     if (mustWait && this.#endWait === undefined) {
-      const [release, cancel] = [holdProcess(systemClock), systemClock.after(ANSWER_MS, () => this.giveUp())];
+      const [release, cancel] = [holdProcess(this.#clock), this.#clock.after(ANSWER_MS, () => this.giveUp())];
       this.#endWait = () => (release(), cancel());
     }
     this.#ask(QUESTION);
@@ -64,7 +66,7 @@ export class PartSupport {
 
   recordEcho(body: Uint8Array): void {
     this.joinsParts = equalBytes(body, JOINS_PARTS);
-    this.#answeredAt = performance.now();
+    this.#answeredAt = this.#clock.now();
     this.#decide();
   }
 

@@ -2,8 +2,7 @@
 import { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
 import { evictOldest } from '../../../base/collections/evict.ts';
 import { LinkedMap } from '../../../base/collections/linked-map.ts';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { isCount } from '../../../base/core/parsing.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 
@@ -104,6 +103,7 @@ interface Unfinished extends Pick<Part, 'id' | 'messageBytes'> {
 
 /** Collects parts in any order, and asks for those that do not arrive. */
 export class PartCollector {
+  readonly #clock: Clock;
   readonly #maxBytes: number;
   /** The least recently continued message first. */
   readonly #messages = new LinkedMap<string, Unfinished>();
@@ -114,7 +114,8 @@ export class PartCollector {
   #cancelCheck: Cancel | undefined;
 
   /** @param maxBytes - the limit for all unfinished messages together */
-  constructor(maxBytes: number, ask: (to: NodeId, request: Uint8Array) => void) {
+  constructor(clock: Clock, maxBytes: number, ask: (to: NodeId, request: Uint8Array) => void) {
+    this.#clock = clock;
     this.#ask = ask;
     this.#maxBytes = maxBytes;
   }
@@ -133,7 +134,7 @@ export class PartCollector {
     message.parts.set(offset, data);
     message.bytes += data.length;
     message.chargedBytes += charge;
-    message.lastAt = performance.now();
+    message.lastAt = this.#clock.now();
     this.#bytes += charge;
     if (message.bytes >= messageBytes) this.#remove(message);
     this.#evict(message.lastAt);
@@ -152,8 +153,8 @@ export class PartCollector {
 
   #scheduleCheck(): void {
     if (this.#messages.size === 0) return;
-    this.#cancelCheck ??= systemClock.after(ASK_AFTER_MS / 2, () => {
-      const now = performance.now();
+    this.#cancelCheck ??= this.#clock.after(ASK_AFTER_MS / 2, () => {
+      const now = this.#clock.now();
       this.#cancelCheck = undefined;
       this.#evict(now);
       for (const message of this.#messages.values()) {

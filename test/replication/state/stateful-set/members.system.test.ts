@@ -33,7 +33,7 @@ async function setup(founders: number) {
   });
   const common = (pod: string) => ({
     ...{ directory: join(folder, pod), listen: { host: hostOf(pod), port } },
-    ...{ electionTimeoutMs: 300, stalledWriteMs: 10_000, reconnectMaxMs: 100, log: () => {} },
+    ...{ electionTimeoutMs: 300, stalledWriteMs: 10_000, reconnectMaxMs: 100, secret: null, log: () => {} },
   });
   return {
     port,
