@@ -189,6 +189,11 @@ export function recordAcknowledged(sender: Sender, window: SendWindow, position:
   else if (last?.isRetransmission === false && isOverdue) measureAfterLoss(sender, window, last);
   else if (last?.isRetransmission === false) measure(sender, window, last, bytesBefore - window.bytes);
   if (window.deadline !== null && !window.isRecovering) window.hasSeenDelay = true;
+  // An acknowledgement this soon after a retransmission is for the original, which was only delayed.
+  if (last?.isRetransmission === true && window.fastRetries > 0 && now - last.at < window.baseDelayMs / 2) {
+    window.hasSeenDelay = true;
+    window.fastRetries = 0;
+  }
   if (last !== undefined) window.isRecovering = false;
   window.highestAcked = position;
   window.waitingSince = now;

@@ -143,6 +143,12 @@ describe('a send window', () => {
     expect(waits.map(Math.sign).join('')).toBe('100000001');
   });
 
+  it('stops retransmitting immediately once an acknowledgement comes too soon to be for the retransmission', () => {
+    const { send, lose, trip, acknowledgeAfter } = setUp();
+    trip(0, 100);
+    expect(times(3, () => [send(), lose(), acknowledgeAfter(10)][1])).not.toContain(0);
+  });
+
   it('delays every retransmission once a message that seemed lost has arrived late', () => {
     const { window, send, lose, acknowledgeAfter } = setUp();
     send();
