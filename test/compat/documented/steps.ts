@@ -9,7 +9,7 @@ export const STEPS: Steps = {
   'Delete removed options': [
     { programs: ['guide/balancer#2'], replace: ', { drawByWeight: true }', by: '' },
     { programs: ['guide/balancer#7'], replace: ', shuffle: true', by: '' },
-    { programs: ['examples/core-host', 'guide/hosting-a-core'], replace: 'flowControl: true, ordered', by: 'ordered' },
+    { programs: ['guide/hosting-a-core#3'], replace: 'flowControl: true, ordered', by: 'ordered' },
     { programs: ['guide/http#6'], replace: ', waitWhenFull: true', by: '' },
     { programs: ['guide/quorum#3'], replace: ', loopback: true', by: '' },
     { programs: ['guide/requests#2', 'guide/tutorials/sharded-service'], replace: /loopback: true,\s+/g, by: '' },

@@ -305,9 +305,10 @@ async function makeWire() {
   const said = [];
   const between = createServer((socket) => {
     const on = connect(Number(acceptor.address.split(':')[1]), '127.0.0.1');
-    socket.on('data', (data) => said.push(data) && on.write(data));
     // Hides a feature that the last release lacks, so that the dialer sends only what that release would get.
-    on.on('data', (data) => socket.write(data.toString('latin1').replace('receipts', 'xxxxxxxx'), 'latin1'));
+    const pass = (data, to) => to.write(data.toString('latin1').replace('receipts', 'xxxxxxxx'), 'latin1');
+    socket.on('data', (data) => said.push(data) && pass(data, on));
+    on.on('data', (data) => pass(data, socket));
     for (const [one, other] of [
       [socket, on],
       [on, socket],
