@@ -5,7 +5,7 @@
  * @module http/node
  */
 export { reverseProxy } from '../../traffic/http/node/reverse-proxy.ts';
-export type { ReverseProxy, RunningReverseProxy } from '../../traffic/http/node/reverse-proxy.ts';
+export type { ReverseProxy } from '../../traffic/http/node/reverse-proxy.ts';
 export type { ReverseProxyOptions, StickyCookie } from '../../traffic/http/node/proxy-options.ts';
 export type { StickyOptions } from '../../traffic/http/sticky.ts';
 export type { HeaderChanges } from '../../traffic/http/node/fields.ts';

@@ -1,6 +1,6 @@
 import { isTemporary } from '../../base/core/error-meaning.ts';
 import type { Report } from '../../base/core/report.ts';
-import { recordLastError, WakeablePause, holdProcessUntil } from '../../base/waiting/index.ts';
+import { recordLastError, sleep, WakeablePause, holdProcessUntil } from '../../base/waiting/index.ts';
 import { throttleReports } from '../../io/client/errors.ts';
 import { LocalLockQueue } from '../coordination/recipes/local-queue.ts';
 import { withLockOptions, type LockOptions } from '../coordination/waits.ts';
@@ -43,12 +43,24 @@ export class Contender {
     };
     const names = { call, what: `the Lease ${key}` };
     return withLockOptions(settings, { ...names, logging: settings }, options, wait, (signal) =>
-      this.tryAcquire(signal),
+      this.#tryAcquire(signal),
     );
   }
 
+  /** Takes the Lease if it is free. If its holder seems to have crashed, watches it until it changes or expires. */
+  async acquireUnlessHeld(signal: AbortSignal | undefined): Promise<LeaseGrant | null> {
+    const remote = this.#remote;
+    let grant = await this.#tryAcquire(signal);
+    const record = remote.overdueRecord;
+    while (grant === null && record !== undefined && remote.overdueRecord === record) {
+      await sleep(remote.settings.clock, pollMs(remote.settings), signal);
+      grant = await this.#tryAcquire(signal);
+    }
+    return grant;
+  }
+
   /** Takes the Lease if it is free. Asks a second time only to learn the outcome of a write whose answer was lost. */
-  tryAcquire(signal: AbortSignal | undefined): Promise<LeaseGrant | null> {
+  #tryAcquire(signal: AbortSignal | undefined): Promise<LeaseGrant | null> {
     const acquiring = this.#withClaim((claim) =>
       this.#attempt(claim, signal).catch((error: unknown) => {
         if (signal?.aborted === true || !claim.mayHold || !isTemporary(error)) throw error;

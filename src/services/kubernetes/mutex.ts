@@ -43,11 +43,11 @@ export class LeaseMutex {
   /**
    * Takes the lock if it is free; otherwise resolves with `null`. Throws if the API server is unavailable.
    *
-   * The first call never gets the lock of a crashed holder: this object must first see the Lease unchanged for its
-   * whole duration. A program that tries only once should call `lock` with a `timeoutMs` of twice `ttlMs`.
+   * If the holder has not renewed the Lease within its duration, the call watches it for up to that duration, and takes
+   * it if it stays unchanged. To return at once instead, call `lock` with a `timeoutMs` of 0.
    */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
-    return this.#contender.tryAcquire(signalOf('tryLock', options, this.#remote.settings));
+    return this.#contender.acquireUnlessHeld(signalOf('tryLock', options, this.#remote.settings));
   }
 
   /**

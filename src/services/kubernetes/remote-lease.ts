@@ -42,6 +42,11 @@ export class RemoteLease {
   /** `namespace/name`. */
   readonly key: string;
   readonly settings: LeaseSettings;
+  /**
+   * The fingerprint of the last read, if the Lease had not expired here yet, although it had by its own `renewTime`. Its
+   * holder has then probably crashed.
+   */
+  overdueRecord: string | undefined;
   readonly #client: KubernetesClient;
   readonly #revisions: RollbackDetector;
   /** The Lease's last fingerprint (`record`), and when it was first seen, by the local clock. */
@@ -58,17 +63,21 @@ export class RemoteLease {
 
   /**
    * Reads the Lease. It has expired when its record has not changed for its own duration. The times in it come from
-   * other clocks, and are never compared with ours.
+   * other clocks, so they never decide that.
    */
   async read(signal: AbortSignal | undefined): Promise<LeaseReadResult> {
     const { clock, name, ttlMs } = this.settings;
     const sentAt = clock.now();
     const lease = await this.#request({ verb: 'get', name }, signal);
+    this.overdueRecord = undefined;
     if (lease === null) return { lease, holder: null };
     const fingerprint = fingerprintOf(lease);
     if (fingerprint !== this.#lastSeen.record) this.#lastSeen = { record: fingerprint, at: clock.now() };
     const durationMs = (lease.spec.leaseDurationSeconds ?? ttlMs / 1000) * 1000;
-    return { lease, holder: sentAt < this.#lastSeen.at + durationMs ? holderOf(lease) : null };
+    const holder = sentAt < this.#lastSeen.at + durationMs ? holderOf(lease) : null;
+    const isRecent = clock.wall() < Date.parse(lease.spec.renewTime ?? '') + durationMs;
+    if (holder !== null && !isRecent) this.overdueRecord = fingerprint;
+    return { lease, holder };
   }
 
   /**

@@ -29,7 +29,8 @@ export interface OutlierDetectorOptions extends LogOptions {
    * How long the first ejection of a server lasts, in milliseconds. The second lasts twice as long, the third three
    * times as long, and so on.
    *
-   * @defaultValue 30000, or `maxEjectionMs` if that is less
+   * @defaultValue 30000, or `maxEjectionMs` if that is less. Clients and proxies then eject a server that refuses
+   * connections for only 1 to 5 s, since it may be restarting and such attempts cost little
    */
   readonly baseEjectionMs?: number;
   /**
@@ -67,6 +68,13 @@ export interface OutlierDetectorOptions extends LogOptions {
 /** The default of {@link OutlierDetectorOptions.maxEjected}. */
 export const DEFAULT_MAX_EJECTED = 0.5;
 
+/** The first and the longest ejection of a server that is down, unless the user has set `baseEjectionMs`. */
+const DOWN_MS = 1000;
+const MAX_DOWN_MS = 5000;
+
+/** How the connection of a failed request broke. */
+type ConnectionFailure = 'refused' | 'reset';
+
 const OUTLIER_KEYS = `intervalMs baseEjectionMs maxEjectionMs maxEjected consecutiveFailures successRate
   failurePercentage onEjection onReturn now log`;
 
@@ -94,6 +102,8 @@ interface ServerStats {
   multiplier: number;
   /** The multiplier of the latest ejection, until a request succeeds; then 0. */
   unrecoveredMultiplier: number;
+  /** How often the server was ejected for being down, since its last success. */
+  downEjections: number;
   /** The end time of the server's latest ejection. */
   ejectionEnd: number;
 }
@@ -155,7 +165,14 @@ export class OutlierDetector {
     this.update();
     if (this.#nodes.has(node)) return;
     const counts = { requests: 0, failures: 0, consecutiveFailures: 0 };
-    this.#nodes.set(node, { node, ...counts, multiplier: 0, unrecoveredMultiplier: 0, ejectionEnd: -Infinity });
+    this.#nodes.set(node, {
+      node,
+      ...counts,
+      multiplier: 0,
+      unrecoveredMultiplier: 0,
+      downEjections: 0,
+      ejectionEnd: -Infinity,
+    });
   }
 
   /** Forgets a server and its open requests. Returns whether it was there. */
@@ -173,16 +190,22 @@ export class OutlierDetector {
    * request ends, with whether the server failed; an error counts as true. Unknown servers are ignored. O(1).
    */
   begin(node: string): (failed: boolean) => void {
+    const recordResult = this.beginAttempt(node);
+    return (failed) => recordResult(failed);
+  }
+
+  /** Like `begin`, for a caller that knows how a connection broke. @internal */
+  beginAttempt(node: string): (failed: boolean, connection?: ConnectionFailure) => void {
     let server = this.#nodes.get(node);
     const ejectionEnd = server?.ejectionEnd;
-    return (failed) => {
+    return (failed, connection) => {
       const ended = server;
       server = undefined;
       if (ended === undefined) return;
       const now = this.#update();
       // Ignore a request that began before the server was ejected or removed.
       if (ended.ejectionEnd === ejectionEnd && !this.#ejected.has(ended))
-        this.#recordResult(ended, readFailed(failed), now);
+        this.#recordResult(ended, readFailed(failed), connection, now);
     };
   }
 
@@ -222,7 +245,7 @@ export class OutlierDetector {
   /** The status of each server, in the order in which they were added. O(servers). */
   status(): OutlierStatus[] {
     return [...this.#nodes.values()].map((server) => {
-      const { ejectionEnd, unrecoveredMultiplier: _, ...status } = server;
+      const { ejectionEnd, unrecoveredMultiplier: _, downEjections: __, ...status } = server;
       return { ...status, ejectedUntil: this.#ejected.has(server) ? ejectionEnd : null };
     });
   }
@@ -234,17 +257,20 @@ export class OutlierDetector {
     return now;
   }
 
-  #recordResult(server: ServerStats, failed: boolean, now: number): void {
+  #recordResult(server: ServerStats, failed: boolean, connection: ConnectionFailure | undefined, now: number): void {
     server.requests++;
     server.consecutiveFailures = failed ? server.consecutiveFailures + 1 : 0;
     if (!failed) {
-      server.unrecoveredMultiplier = 0;
+      server.unrecoveredMultiplier = server.downEjections = 0;
       return;
     }
     server.failures++;
-    if (server.consecutiveFailures < this.#consecutiveFailures) return;
+    const isStillDown = connection === 'refused' && server.downEjections > 0;
+    if (server.consecutiveFailures < this.#consecutiveFailures && !isStillDown) return;
+    // A crash resets the open connections. A server that keeps resetting new connections is broken instead.
+    const isDown = connection === 'refused' || (connection === 'reset' && server.downEjections === 0);
     server.consecutiveFailures = 0; // even if `maxEjected` prevents the ejection
-    this.#eject(server, 'consecutive-failures', now);
+    this.#eject(server, 'consecutive-failures', now, isDown && this.#options.baseEjectionMs === undefined);
     this.#emitEvents();
   }
 
@@ -292,21 +318,27 @@ export class OutlierDetector {
     server.multiplier = Math.max(0, server.multiplier - Math.max(0, intervals));
   }
 
-  #eject(server: ServerStats, reason: EjectionReason, now: number): void {
+  #eject(server: ServerStats, reason: EjectionReason, now: number, isDown = false): void {
     const { size } = this.#ejected;
     const isAtLimit = size / this.#nodes.size >= this.maxEjected || size + 1 >= this.#nodes.size;
     if (isAtLimit || this.#ejected.has(server)) return;
-    // If no request has succeeded since the last ejection, undo the multiplier's decay. The server has not recovered:
-    // with slow or rare requests, it just took several intervals to fail again.
-    server.multiplier = Math.max(server.multiplier, server.unrecoveredMultiplier);
-    if (server.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) server.multiplier++;
-    server.unrecoveredMultiplier = server.multiplier;
-    const forMs = Math.min(server.multiplier * this.#baseEjectionMs, this.#maxEjectionMs);
+    const wantedMs = isDown
+      ? Math.min(++server.downEjections * DOWN_MS, MAX_DOWN_MS)
+      : this.#raiseMultiplier(server) * this.#baseEjectionMs;
+    const forMs = Math.min(wantedMs, this.#maxEjectionMs);
     server.ejectionEnd = now + forMs;
     server.requests = server.failures = server.consecutiveFailures = 0;
     this.#ejected.add(server);
     this.#dueAt = Math.min(this.#dueAt, server.ejectionEnd);
     this.#pendingEvents.push(() => this.#options.onEjection?.(server.node, reason, forMs));
+  }
+
+  #raiseMultiplier(server: ServerStats): number {
+    // If no request has succeeded since the last ejection, undo the multiplier's decay. The server has not recovered:
+    // with slow or rare requests, it just took several intervals to fail again.
+    server.multiplier = Math.max(server.multiplier, server.unrecoveredMultiplier);
+    if (server.multiplier * this.#baseEjectionMs < this.#maxEjectionMs) server.multiplier++;
+    return (server.unrecoveredMultiplier = server.multiplier);
   }
 
   #emitEvents(): void {

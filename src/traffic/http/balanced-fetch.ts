@@ -3,13 +3,11 @@
  * server when that is safe.
  */
 import type { ReadyOptions } from '../../io/requests/ready-options.ts';
-import { callListeners } from '../../base/core/call-listener.ts';
-import { wasNotSent, wasNotSentTo } from '../../base/core/error-meaning.ts';
+import { wasNotSent } from '../../base/core/error-meaning.ts';
 import { TimeoutError } from '../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import { causesOf, isResourceExhausted } from '../../base/core/reason.ts';
-import { warn, type LogOptions } from '../../base/core/report.ts';
-import { Deadlines, holdProcess, unlessAborted, withTimeout } from '../../base/waiting/index.ts';
+import { Deadlines, holdProcess, unlessAborted } from '../../base/waiting/index.ts';
 import { resolveFetch } from '../../io/client/platform-fetch.ts';
 import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.ts';
 import type { HealthCheck } from '../health/health-checks.ts';
@@ -18,13 +16,7 @@ import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.ts';
 import { HttpAttempts, isRepeatable } from './attempts.ts';
 import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.ts';
 import { QueueTime } from '../balancer/layers/queue-time.ts';
-import {
-  fetchTrackingRedirect,
-  followsRedirects,
-  mustTrackRedirect,
-  namesOtherOrigin,
-  HIDDEN_REDIRECT_WARNING,
-} from './redirects.ts';
+import { fetchTrackingRedirect, mayHideEffect, tracksRedirect } from './redirects.ts';
 import {
   checkRequest,
   hasBrokenBody,
@@ -72,7 +64,6 @@ export class BalancedFetch implements AsyncDisposable {
   readonly #pool: ServerPool;
   /** Call it without `this`, or the `fetch` of a browser throws. */
   readonly #fetch: Fetch;
-  readonly #fetchOption: Fetch | undefined;
   readonly #origin: string | undefined;
   readonly #needsHeaders: boolean;
   readonly #hasDefaultTimeout: boolean;
@@ -80,11 +71,6 @@ export class BalancedFetch implements AsyncDisposable {
   /** Attempts that wait for an answer, each with its timeout in milliseconds. */
   readonly #pending = new Map<FetchAttempt, number>();
   readonly #deadlines: Deadlines<FetchAttempt>;
-  /**
-   * Where to warn that a custom `fetch` followed a redirect that this class could not track. Set to `undefined` after
-   * the first warning.
-   */
-  #redirectWarningLog: LogOptions | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: BalancedFetchOptions) {
@@ -92,8 +78,6 @@ export class BalancedFetch implements AsyncDisposable {
     checkOptionKeys('balancedFetch', options, `${SERVERS_KEYS} sticky origin fetch`);
     const { sticky, origin } = options;
     this.#fetch = resolveFetch(options.fetch);
-    this.#fetchOption = options.fetch;
-    this.#redirectWarningLog = { log: options.log };
     this.#origin = origin === undefined ? undefined : parseOrigin('origin', origin);
     this.#needsHeaders = sticky !== undefined || options.balancer !== undefined;
     this.#hasDefaultTimeout = options.timeoutMs === undefined;
@@ -121,10 +105,7 @@ export class BalancedFetch implements AsyncDisposable {
    * for invalid arguments.
    */
   readonly fetch = async (input: string | URL | Request, init?: RequestInit): Promise<Response> => {
-    const request = withReplayableBody(
-      readRequest(input, init, this.#origin, this.#needsHeaders),
-      this.#canDetectOutcome,
-    );
+    const request = withReplayableBody(readRequest(input, init, this.#origin, this.#needsHeaders));
     const { signal } = request;
     const pool = this.#pool;
     if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);
@@ -141,7 +122,6 @@ export class BalancedFetch implements AsyncDisposable {
       try {
         const remainingMs = attempts?.remainingMs ?? pool.initialTimeLeft(deadline, timeoutMs);
         const response = await this.#send(attempt, request, remainingMs);
-        if (response.redirected && !attempt.isRedirected) this.#warnOfRedirect(request);
         if (response.redirected || isRefusal(response.status)) attempt.refusal = REFUSAL;
         if (response.status < 400) return this.#deliver(request, response, attempt);
         const errorField = response.headers.get(ERROR_FIELD);
@@ -156,11 +136,7 @@ export class BalancedFetch implements AsyncDisposable {
       } catch (error) {
         endFailedAttempt(attempt, error, request, attempts === undefined);
         attempts ??= new HttpAttempts(pool, request, deadline, attempt.lease);
-        const notSent =
-          !attempt.isRedirected &&
-          (await this.#wasNotSent(error, attempt.lease.server.url, request, attempts.remainingMs));
-        signal?.throwIfAborted();
-        const next = attempts.afterError(attempt.lease, error, notSent, signal);
+        const next = attempts.afterError(attempt.lease, error, wasAttemptNotSent(attempt, request, error), signal);
         lease = next instanceof Promise ? await queueTime!.measure(next) : next;
       }
     }
@@ -175,24 +151,6 @@ export class BalancedFetch implements AsyncDisposable {
     if (!headers.has('content-length')) lease.markAsStream();
     this.#pool.learnSession?.(request, responderOf(response, lease), (name) => valuesOf(headers, name));
     return this.#responses.watch(response, attempt);
-  }
-
-  #tracksRedirect(request: BalancedRequest): boolean {
-    return (this.#fetchOption === undefined || this.#fetchOption === globalThis.fetch) && mustTrackRedirect(request);
-  }
-
-  /**
-   * Whether a refused connection can be trusted to mean that a retry is safe. It cannot if `fetch` follows redirects
-   * internally: the first server may have processed the request before the redirect target refused the connection.
-   */
-  readonly #canDetectOutcome = (request: BalancedRequest): boolean =>
-    isRepeatable(request) || !followsRedirects(request) || this.#tracksRedirect(request);
-
-  #warnOfRedirect(request: BalancedRequest): void {
-    const logOptions = this.#redirectWarningLog;
-    if (logOptions === undefined || !mustTrackRedirect(request)) return;
-    this.#redirectWarningLog = undefined;
-    callListeners(() => warn(logOptions, 'invalid-option', HIDDEN_REDIRECT_WARNING));
   }
 
   #startTimeout(attempt: FetchAttempt, request: BalancedRequest, remainingMs: number): void {
@@ -224,9 +182,8 @@ export class BalancedFetch implements AsyncDisposable {
     let pendingResponse: Promise<Response> | undefined;
     try {
       if (request.bufferedBody !== undefined) await unlessAborted(request.bufferedBody.prepare(), signal);
-      // A user's own `fetch` may add credentials to each call, so it is never given the target of a redirect.
-      pendingResponse = this.#tracksRedirect(request)
-        ? fetchTrackingRedirect(url, request, attempt)
+      pendingResponse = tracksRedirect(request)
+        ? fetchTrackingRedirect(this.#fetch, url, request, attempt)
         : this.#fetch.call(undefined, inputFor(url, request), { ...init, signal });
       return await unlessAborted(pendingResponse, signal);
     } catch (error) {
@@ -236,35 +193,6 @@ export class BalancedFetch implements AsyncDisposable {
       this.#pending.delete(attempt);
       this.#deadlines.delete(attempt);
       release();
-    }
-  }
-
-  /**
-   * Whether the request certainly never reached the server.
-   *
-   * A TLS error or a refused connection may come from a redirect target, after the server has processed the request.
-   * The error does not always reveal the host: a TLS error names none, and a refused connection only an IP address. If
-   * a retry depends on the answer, an `OPTIONS` probe checks that the server itself fails in the same way.
-   */
-  async #wasNotSent(error: unknown, server: string, request: BalancedRequest, timeoutMs: number): Promise<boolean> {
-    if (!wasNotSent(error, server)) return isResourceExhausted(error) && !hasField(error, 'syscall');
-    const { init, signal } = request;
-    const namesTarget = hasField(error, 'address', 'errors') || namesOtherOrigin(error, server);
-    const mayBeRedirectTarget = isTlsError(error) || (namesTarget && !wasNotSentTo(error, server));
-    if (!mayBeRedirectTarget || !followsRedirects(request)) return true;
-    if (isTlsError(error) && !server.startsWith('https:')) return false;
-    if (isRepeatable(request)) return true;
-    const probe = { ...init, method: 'OPTIONS', headers: {}, body: null, redirect: 'manual' } as const;
-    try {
-      const limit = { clock: this.#pool.clock, timeoutMs, signal, what: server };
-      discard(
-        await withTimeout(limit, (probeSignal) =>
-          this.#fetch.call(undefined, `${server}/`, { ...probe, signal: probeSignal }),
-        ),
-      );
-      return false;
-    } catch (probeError) {
-      return wasNotSent(probeError) && isTlsError(probeError) === isTlsError(error);
     }
   }
 
@@ -352,9 +280,9 @@ export class BalancedFetch implements AsyncDisposable {
  *   `connectTimeout`.
  * - In Node.js, requests use HTTP/1.1, because over HTTP/2 `fetch` fails POSTs whenever a server retires a connection.
  *   If you pass a custom `fetch` or a `dispatcher`, give it an undici `Agent` with `allowH2: false`.
- * - Redirects are followed as in `fetch`, even to hosts outside your list. Before it retries a POST, `balancedFetch`
- *   may check the server with `OPTIONS /`. With a custom `fetch`, pass `redirect: 'manual'`, or a server that dies
- *   after its redirect can cause a second POST. The first such redirect gets a warning.
+ * - Redirects are followed as in `fetch`, even to hosts outside your list. A request that may have an effect reaches a
+ *   custom `fetch` with `redirect: 'manual'`, which it must pass on. If a server redirects it to another origin, the
+ *   global `fetch` follows.
  *
  * - A server loses its turns to servers that are ten times as fast and less busy, if those have a third of the pool's
  *   weight. So a smaller canary keeps its share. An open WebSocket does not count as load. A response of unknown
@@ -401,13 +329,11 @@ function withCombinedOutcome(response: Response, attempts: HttpAttempts): Respon
   return corrected;
 }
 
-function hasField(error: unknown, ...names: string[]): boolean {
-  return causesOf(error).some((cause) => names.some((name) => name in cause));
-}
-
-function isTlsError(error: unknown): boolean {
-  const describe = (cause: Error): string => `${String((cause as { readonly code?: unknown }).code)} ${cause.message}`;
-  return causesOf(error).some((cause) => /certificate|CERT|CRL|TLS|SSL/.test(describe(cause)));
+/** Whether an attempt certainly had no effect. A failure to connect may come from the target of a redirect. */
+function wasAttemptNotSent(attempt: FetchAttempt, request: BalancedRequest, error: unknown): boolean {
+  if (attempt.isRedirected || (mayHideEffect(request) && !tracksRedirect(request))) return false;
+  if (wasNotSent(error, attempt.lease.server.url)) return true;
+  return isResourceExhausted(error) && !causesOf(error).some((cause) => 'syscall' in cause);
 }
 
 /** The server that sent a response. After a redirect, it may be another server, or none of the pool's. */

@@ -119,23 +119,16 @@ function copyBody(body: Required<RequestInit>['body']): typeof body {
 /**
  * Buffers the body of a `Request`, so that a retry can resend it. Such a body is always a single-use stream, even if it
  * was created from a string.
- *
- * @param isSafe - returns whether, after a failure, the caller can tell if a retry is safe. If not, the request is
- *   never retried
  */
-export function withReplayableBody(
-  request: BalancedRequest,
-  isSafe: (request: BalancedRequest) => boolean,
-): BalancedRequest {
+export function withReplayableBody(request: BalancedRequest): BalancedRequest {
   const { original, init, signal } = request;
   if (!(original?.body instanceof ReadableStream) || (init?.body ?? null) !== null) return request;
   const bufferedBody = new ReplayableBody(original, signal);
-  const mayReplay = isSafe({ ...request, canRepeat: true });
   return {
     ...request,
     bufferedBody,
     get canRepeat() {
-      return mayReplay && bufferedBody.canReplay;
+      return bufferedBody.canReplay;
     },
   };
 }

@@ -169,7 +169,7 @@ function beginReading(response: WatchedResponse): FetchAttempt {
 
 /**
  * Creates a prototype that intercepts `body`, `text()` and the other readers, to detect when the body has been read.
- * Compatibility: callers must get the same `Response` object that `fetch` returned, so it cannot simply be wrapped.
+ * That is much faster than a new `Response` around the body, and keeps `url` and `redirected` (decision 17).
  */
 function wrapPrototype(original: Response, watcher: ResponseWatcher): object {
   const prototype = {

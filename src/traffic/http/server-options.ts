@@ -14,7 +14,7 @@ import type { RetryBudget } from '../resilience/retry-budget.ts';
 
 /**
  * A server, with an optional weight: a URL such as `http://10.0.0.1:8080`, or an address such as `10.0.0.1:8080`, which
- * implies `http://`. Endpoints from `dnsEndpoints` are accepted too.
+ * implies `http://`, or `https://` in a proxy with `tls`. Endpoints from `dnsEndpoints` are accepted too.
  */
 export type HttpServer =
   | string
@@ -81,11 +81,12 @@ function parseServer(option: string, server: HttpServer, parseName: ParseName): 
 /**
  * Returns a server's canonical URL, such as `http://10.0.0.1:8080`.
  *
+ * @param scheme - of an address that has none
  * @throws InvalidOptionError
  */
-export function parseOrigin(option: string, server: unknown): string {
+export function parseOrigin(option: string, server: unknown, scheme = 'http'): string {
   const text = typeof server === 'string' ? server : '';
-  const absolute = /^[a-z][a-z\d+.-]*:\/\//i.test(text) ? text : `http://${text}`;
+  const absolute = /^[a-z][a-z\d+.-]*:\/\//i.test(text) ? text : `${scheme}://${text}`;
   const url = URL.canParse(absolute) ? new URL(absolute) : undefined;
   const isHttp = url?.protocol === 'http:' || url?.protocol === 'https:';
   if (url !== undefined && isHttp && url.href === `${url.origin}/`) return url.origin;
@@ -110,15 +111,16 @@ export interface HttpChecks extends Partial<HealthChecksOptions> {
 export interface ServersOptions extends LogOptions {
   /**
    * The servers: a list, a record of addresses by name, or a source that yields the whole list on each change, such as
-   * `dnsEndpoints`. With a source, requests wait for the first list, and an invalid or empty list is ignored. If the
-   * list comes from a registry, only its invalid entries are skipped.
+   * `dnsEndpoints`. With a source, requests wait for the first list, and an invalid list is ignored. If the list comes
+   * from a registry, only its invalid entries are skipped.
    */
   readonly servers: FixedServers | AsyncIterable<Iterable<HttpServer>>;
   /**
-   * Whether an empty list from a source removes all servers. Set it if the source is authoritative, as
-   * `kubernetesEndpoints` is: the address of a pod that is gone may be given to another service.
+   * Whether an empty list from a source removes all servers. Set it if a custom source is authoritative: the address of
+   * a server that is gone may be given to another service.
    *
-   * @defaultValue false: the last servers stay, since an empty list more often means that discovery failed
+   * @defaultValue true for `kubernetesEndpoints`. Otherwise the last servers stay, since an empty list more often means
+   * that discovery failed
    */
   readonly allowEmpty?: boolean;
   /**
@@ -131,7 +133,7 @@ export interface ServersOptions extends LogOptions {
   /**
    * When to eject a server temporarily because it fails more than the others; `false` disables this.
    *
-   * @defaultValue `{}`: a server is ejected after 5 failures in a row, for 30 s the first time. So is
+   * @defaultValue `{}`: a server is ejected after 5 failures in a row, for 30 s the first time, or for 1 s if it is down. So is
    * one whose success rate is far below the others'. Ejections stop once half of the servers are ejected, since a wider
    * failure usually has another cause. If servers differ in `priority`, or the `balancer` has `Backups` or
    * `PriorityLevels`, all but one may be ejected, so that a standby can take over
@@ -160,8 +162,6 @@ export interface ServersOptions extends LogOptions {
    * an untried server remains, the default does not count attempts that reached no server
    */
   readonly budget?: RetryBudget;
-  /** @deprecated use `budget` */
-  readonly retryBudget?: RetryBudget;
   /**
    * How long a request waits for the response to start, in milliseconds, across all attempts.
    *
@@ -199,5 +199,5 @@ export interface ServersOptions extends LogOptions {
 }
 
 /** The keys of {@link ServersOptions}. */
-export const SERVERS_KEYS = `servers allowEmpty checks ejection balancer maxAttempts budget retryBudget timeoutMs attemptTimeoutMs
+export const SERVERS_KEYS = `servers allowEmpty checks ejection balancer maxAttempts budget timeoutMs attemptTimeoutMs
   autoDrainMs onError log signal random clock`;

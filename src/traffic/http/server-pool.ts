@@ -5,7 +5,7 @@
 import type { ReadyOptions } from '../../io/requests/ready-options.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
 import { checkClock, systemRandom, isWorkerd } from '../../base/core/system.ts';
@@ -14,7 +14,7 @@ import { onAbort, waitAtMost } from '../../base/waiting/index.ts';
 import type { Balancer, Lease, PickView } from '../balancer/balancer.ts';
 import { ConsistentHashing } from '../balancer/consistent-hashing.ts';
 import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
-import { noServersReason, type ApplyList } from '../members/follow-source.ts';
+import { checkAllowEmpty, noServersReason, type ApplyList } from '../members/follow-source.ts';
 import type { HttpRequest } from '../balancer/keys/http-request.ts';
 import { resolveBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.ts';
 import { ByPriority } from '../balancer/layers/by-priority.ts';
@@ -151,7 +151,7 @@ export class ServerPool<Context = HttpRequest> {
     });
     const now = (): number => clock.now();
     const autoDrainMs = checkNumber('autoDrainMs', options.autoDrainMs ?? Infinity, DURATION_RANGE);
-    const budget = options.budget ?? options.retryBudget;
+    const { budget } = options;
     this.budget = resolveBudget(this, clock, budget);
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
     this.#warnOnce = createWarnOnce(options);
@@ -180,7 +180,7 @@ export class ServerPool<Context = HttpRequest> {
     this.#source = new SourceFollower(name, clock, options);
     this.#userGates = options.balancer === undefined ? [] : gatesIn(options.balancer as Balancer<Context>);
     for (const gate of this.#userGates) gate.aliasesOf = (url) => aliasesOf(url, this.#names.get(url) ?? []);
-    const allowEmpty = checkBoolean('allowEmpty', options.allowEmpty ?? false);
+    const allowEmpty = checkAllowEmpty(options);
     if (isMemberSource<Iterable<HttpServer>>(servers))
       this.firstList = this.#follow(servers, allowEmpty).then(() => (this.firstList = undefined));
     else this.setServers(servers);
@@ -192,7 +192,7 @@ export class ServerPool<Context = HttpRequest> {
    * Applies each list from a source until the pool closes. Resolves after the first list or a timeout, and keeps the
    * process alive until then, since nothing else may be open.
    */
-  async #follow(source: AsyncIterable<Iterable<HttpServer>>, allowEmpty: boolean): Promise<void> {
+  async #follow(source: AsyncIterable<Iterable<HttpServer>>, allowEmpty: boolean | undefined): Promise<void> {
     const firstList = Promise.withResolvers<void>();
     const read = (list: Iterable<HttpServer>, skipped: unknown[] | undefined): Endpoint[] => {
       const parsed = parseServers(list, this.#parseName, skipped && ((error) => skipped.push(error)));
@@ -204,7 +204,7 @@ export class ServerPool<Context = HttpRequest> {
       update(endpoints, skipped);
       this.#onApplied(this.#listed);
     };
-    void this.#source.follow(source, { read, allowsEmpty: () => allowEmpty, apply }).then(firstList.resolve);
+    void this.#source.follow(source, { read, allowEmpty, apply }).then(firstList.resolve);
     await waitAtMost({ clock: this.clock, timeoutMs: this.timeoutMs }, firstList.promise);
   }
 

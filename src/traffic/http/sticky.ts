@@ -16,7 +16,7 @@ export type StickyBy =
       readonly cookie: string;
     };
 
-/** The options of sticky sessions that this process keeps in a table. `whenUnavailable` applies only with `learn`. */
+/** The options of sticky sessions that this process keeps in a table. `whenUnavailable` needs `learn`. */
 export interface StickyOptions extends Pick<
   SessionTableOptions<HttpRequest>,
   'idleMs' | 'maxSessions' | 'whenUnavailable'
@@ -41,7 +41,7 @@ export interface StickySettings<Context> {
   readonly issuedIds: ((fields: ResponseFields) => readonly string[]) | undefined;
 }
 
-const TABLE_KEYS = 'idleMs maxSessions';
+const TABLE_KEYS = 'idleMs maxSessions whenUnavailable';
 
 /** Validates that `sticky` names a header or a cookie. @throws InvalidOptionError unless exactly one of them is set */
 export function checkSticky(sticky: unknown): { header?: string; cookie?: string; learn: boolean } {
@@ -54,15 +54,15 @@ export function checkSticky(sticky: unknown): { header?: string; cookie?: string
 /** Reads the option `sticky`, and checks for keys that do not apply to a table. @throws InvalidOptionError, also for a misspelled key */
 export function parseSticky(sticky: StickyBy & StickyOptions, owner: LogOptions): StickySettings<HttpRequest> {
   const { header, cookie, learn } = checkSticky(sticky);
-  // Compatibility: 1.0.0 accepts `whenUnavailable` beside a header, and ignores it. Such a proxy must not begin to refuse.
-  const keys = learn ? (`${TABLE_KEYS} whenUnavailable` as const) : TABLE_KEYS;
-  checkOptionKeys(`sticky ${learn ? 'with' : 'without'} learn`, sticky, `header cookie learn ${keys}`, owner);
+  if (!learn && sticky.whenUnavailable !== undefined)
+    throw new InvalidOptionError('sticky.whenUnavailable', sticky.whenUnavailable, 'left out, unless learn is true');
+  checkOptionKeys('sticky', sticky, `header cookie learn ${TABLE_KEYS}`, owner);
   const key = header === undefined ? cookieKey(cookie!) : headerKey(header);
   const issuedIds = (fields: ResponseFields): readonly string[] =>
     header === undefined ? cookieValues(fields('set-cookie'), cookie!) : fields(header.toLowerCase());
   return {
     // No hash leads back to the server of an issued id, so the session must not expire while its stream is open.
-    table: { ...pickOptions(sticky, keys), key, keepWhileOpen: learn },
+    table: { ...pickOptions(sticky, TABLE_KEYS), key, keepWhileOpen: learn },
     issuedIds: learn ? issuedIds : undefined,
   };
 }

@@ -148,8 +148,12 @@ export class KubernetesEndpoints implements EndpointSource {
   /** @internal */
   [Symbol.asyncIterator](follower: Follower | undefined): this;
   [Symbol.asyncIterator](follower?: Follower): this {
-    if (this.next !== KubernetesEndpoints.prototype.next) return this; // Compatibility: a subclass can override `next`.
     return viewFor(this, this.#feed[Symbol.asyncIterator](follower));
+  }
+
+  /** A Service without pods has no servers, since the address of a former pod may belong to another Service by now. */
+  get allowEmpty(): boolean {
+    return true;
   }
 
   /** Whether a list has arrived. */

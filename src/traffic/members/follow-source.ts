@@ -1,10 +1,12 @@
 /** Reads a source of members: validates each list, and hands the good ones to the part that follows the source. */
 import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { checkBoolean } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { resolveOnError, reporterLite, type Report, type ReportOptions } from '../../base/core/report.ts';
 import type { Follower } from '../../base/waiting/feed.ts';
 import { checkSignal, unlessAborted, type Feed } from '../../base/waiting/index.ts';
 import type { Endpoint } from './endpoint.ts';
+import type { MemberSource } from './member-source.ts';
 
 /** The default limit on the entries of a list. */
 export const MAX_NODES = 65_536;
@@ -19,19 +21,26 @@ export interface FollowRules<List> {
   readonly follower?: Follower;
   /** Converts a list to endpoints. If `skipped` is given, the errors of invalid entries go there. */
   readonly read?: (list: List, skipped: unknown[] | undefined) => unknown;
-  readonly allowsEmpty: () => boolean;
+  /** `undefined` leaves the choice to the source. */
+  readonly allowEmpty: boolean | undefined;
   readonly apply: ApplyList;
   readonly onError: Report;
+}
+
+/** @throws InvalidOptionError */
+export function checkAllowEmpty({ allowEmpty }: { readonly allowEmpty?: boolean }): boolean | undefined {
+  return allowEmpty === undefined ? undefined : checkBoolean('allowEmpty', allowEmpty);
 }
 
 /** Applies each list of a source, until the source ends. Every part that takes a source runs this loop. */
 export async function followSource<List>(
   source: AsyncIterable<List>,
-  { signal, maxNodes = MAX_NODES, follower = {}, read, allowsEmpty, apply, onError }: FollowRules<List>,
+  { signal, maxNodes = MAX_NODES, follower = {}, read, allowEmpty, apply, onError }: FollowRules<List>,
 ): Promise<void> {
   const shared = source as Partial<Feed<List>>;
   if (shared.isAbandoned === true) return onError(abandonedError());
   checkSignal(signal);
+  const allowsEmpty = allowEmpty ?? (source as Partial<MemberSource>).allowEmpty === true;
   const iterator =
     shared.isAbandoned === false ? shared[Symbol.asyncIterator]!(follower) : source[Symbol.asyncIterator]();
   for await (const list of readShared(iterator, signal)) {
@@ -40,7 +49,7 @@ export async function followSource<List>(
     try {
       const endpoints = checkEndpoints(read ? read(list, skipped) : list, maxNodes, skipped);
       if (endpoints.length === 0 && errors.length > 0) throw errors.pop();
-      if (endpoints.length === 0 && !allowsEmpty()) throw emptyListError();
+      if (endpoints.length === 0 && !allowsEmpty) throw emptyListError();
       apply(endpoints, skipped);
     } catch (error) {
       errors.push(error);

@@ -44,6 +44,12 @@ export interface MemberSource extends AsyncIterable<readonly NodeId[] | readonly
    * @internal
    */
   readonly hasLeft?: (id: NodeId) => boolean;
+  /**
+   * Whether an empty list is authoritative, so that clients and proxies drop their last servers.
+   *
+   * @defaultValue false: an empty list more often means that discovery failed
+   */
+  readonly allowEmpty?: boolean | undefined;
   /** Whether to skip an invalid entry, instead of rejecting its whole list. @defaultValue false */
   readonly skipInvalid?: boolean | undefined;
 }

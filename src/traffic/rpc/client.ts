@@ -25,10 +25,11 @@ export interface RpcClientOptions extends LogOptions {
   /** The servers to call: see {@link RpcServers}. This node's own id stands for the RPC server on `transport`. */
   readonly servers: RpcServers | Members;
   /**
-   * Whether an empty list from a source removes all servers. Set it if the source is authoritative, as
-   * `kubernetesEndpoints` is: the address of a pod that is gone may be given to another service.
+   * Whether an empty list from a source removes all servers. Set it if a custom source is authoritative: the address of
+   * a server that is gone may be given to another service.
    *
-   * @defaultValue false: the last servers stay, since an empty list more often means that discovery failed
+   * @defaultValue true for `kubernetesEndpoints`. Otherwise the last servers stay, since an empty list more often means
+   * that discovery failed
    */
   readonly allowEmpty?: boolean;
   /** Wraps each call, including all its attempts. The first middleware is the outermost. @defaultValue none */

@@ -4,7 +4,6 @@ import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { listMembers, type ListedMember } from '../../base/core/members.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkBoolean } from '../../base/core/options.ts';
 import type { ReportOptions } from '../../base/core/report.ts';
 import type { Endpoint } from '../members/endpoint.ts';
 import { NoNodeError } from '../balancer/balancer.ts';
@@ -12,7 +11,7 @@ import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoi
 import { ByPriority } from '../balancer/layers/by-priority.ts';
 import { rankingLayerOf } from '../balancer/layers/layer.ts';
 import { DOWN, setReasons } from '../balancer/reasons.ts';
-import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.ts';
+import { checkAllowEmpty, noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.ts';
 import { isMemberSource, type Members, type MemberSource } from '../members/member-source.ts';
 import { SourceFollower } from '../members/source-follower.ts';
 import type { AnyBalancer } from './attempts.ts';
@@ -93,7 +92,7 @@ export class RpcServerList {
       throw new InvalidOptionError('servers', servers, "a list of node ids, such as ['a'], or a source of servers");
     }
     this.#source = new SourceFollower('the RPC client', clock, options);
-    const allowEmpty = checkBoolean('allowEmpty', options.allowEmpty ?? false);
+    const allowEmpty = checkAllowEmpty(options);
     if (isMemberSource(servers)) {
       this.#follow(servers, allowEmpty);
       return;
@@ -104,7 +103,7 @@ export class RpcServerList {
   }
 
   /** Applies each list from a discovery source. If the source fails, the last good list stays in use. */
-  #follow(source: MemberSource, allowEmpty: boolean): void {
+  #follow(source: MemberSource, allowEmpty: boolean | undefined): void {
     const update = applyingTo(
       skipsInvalid(source) ? validatingBalancer(this.#balancer, this.#addresses) : this.#balancer,
     );
@@ -123,7 +122,7 @@ export class RpcServerList {
       return false;
     };
     this.#mayHaveNoServers = true;
-    void this.#source.follow(source, { allowsEmpty: () => allowEmpty, apply, handles });
+    void this.#source.follow(source, { allowEmpty, apply, handles });
   }
 
   /**

@@ -54,14 +54,40 @@ describe('a LeaseMutex', () => {
     await expect(world.settled(mutex.lock({ timeoutMs: 0 }))).rejects.toMatchObject(error);
   });
 
-  it('`tryLock` takes over from a crashed holder only after observing a full lease duration', async () => {
-    const world = new World();
-    world.server.edit({ holderIdentity: 'crashed', leaseDurationSeconds: 5 });
-    await world.run(10_000);
-    const mutex = world.pod('a').mutex();
-    expect(await world.settled(mutex.tryLock())).toBeNull();
-    await world.run(5000);
-    expect(await world.settled(mutex.tryLock())).not.toBeNull();
+  describe('`tryLock`', () => {
+    /** A Lease of 5 s whose `renewTime` is `ageMs` old. */
+    function heldLease(ageMs: number) {
+      const world = new World();
+      const pod = world.pod('a');
+      const renew = () =>
+        world.server.edit({
+          holderIdentity: 'other',
+          leaseDurationSeconds: 5,
+          renewTime: new Date(pod.wall() - ageMs).toISOString().replace('Z', '000Z'),
+        });
+      renew();
+      return { world, pod, renew };
+    }
+
+    it('takes the Lease of a crashed holder after observing it for its duration', async () => {
+      const { world, pod } = heldLease(86_400_000);
+      const start = pod.now();
+      expect(await world.settled(pod.mutex().tryLock())).not.toBeNull();
+      expect(pod.now() - start).toBeGreaterThanOrEqual(5000);
+    });
+
+    it('returns null at once for a Lease that was renewed recently', async () => {
+      const { world, pod } = heldLease(1000);
+      const start = pod.now();
+      expect(await world.settled(pod.mutex().tryLock())).toBeNull();
+      expect(pod.now() - start).toBeLessThan(1000);
+    });
+
+    it('leaves the Lease to a live holder whose clock is behind', async () => {
+      const { world, pod, renew } = heldLease(86_400_000);
+      pod.after(3000, renew);
+      expect(await world.settled(pod.mutex().tryLock())).toBeNull();
+    });
   });
 
   it.each([

@@ -163,9 +163,9 @@ describe('an attempt that fails', () => {
     expect(asked()).toBe(expected);
   });
 
-  it.each(['budget', 'retryBudget'])('is not retried once `%s` is exhausted', async (option) => {
+  it('is not retried once `budget` is exhausted', async () => {
     const budget = new RetryBudget({ ratio: 0, minPerSecond: 0.1, now: () => 0 }); // one retry per ten seconds
-    const { api, asked } = setUp(() => refused, { [option]: budget });
+    const { api, asked } = setUp(() => refused, { budget });
     await errorOf(api.fetch('/'));
     expect(asked()).toBe('ab');
   });
@@ -654,23 +654,46 @@ it('balancedFetch starts closed if its signal is already aborted', async () => {
   });
 });
 
-describe('after a certificate error that may come from a redirect', () => {
+it('a GET is retried on another server after a certificate error', async () => {
   const expired = Object.assign(new Error('certificate has expired'), { code: 'CERT_HAS_EXPIRED' });
-  const secure = { servers: ['https://a', 'https://b'] };
+  const { api, asked } = setUp((server) => (server === 'a' ? expired : 200), { servers: ['https://a', 'https://b'] });
+  expect([await get(api), asked()]).toEqual(['by b', 'ab']);
+});
 
-  it('a GET is retried on another server without first probing the failed server', async () => {
-    const { api, asked } = setUp((server) => (server === 'a' ? expired : 200), secure);
-    expect([await get(api), asked()]).toEqual(['by b', 'ab']);
+describe('a server that fails five times in a row', () => {
+  /** How long each of the first ejections of a server lasts, in seconds. */
+  async function ejectionsAfter(failure: Reply, ejection = {}): Promise<number[]> {
+    const seconds: number[] = [];
+    const onEjection = (_node: string, _reason: string, forMs: number) => seconds.push(forMs / 1000);
+    const { api, clock } = setUpHttps((server) => (server === 'a' ? failure : 200), {
+      ejection: { ...ejection, onEjection },
+    });
+    while (seconds.length < 6) {
+      await (await api.fetch('/')).text();
+      await clock.run(500);
+    }
+    return seconds;
+  }
+
+  it.each([
+    ['refuses connections', refused, [1, 2, 3, 4, 5, 5]],
+    ['resets connections', reset, [1, 30, 60, 90, 120, 150]],
+    ['answers 500', 500, [30, 60, 90, 120, 150, 180]],
+  ])('is ejected for longer each time if it %s', async (_, failure, seconds) => {
+    expect(await ejectionsAfter(failure)).toEqual(seconds);
   });
 
-  it.each([refused, reset])(
-    'a POST has the outcome `unknown` if a follow-up request to test the server fails with %s',
-    async (error) => {
-      const { api, asked } = setUp((_, { init }) => (init.method === 'POST' ? expired : error), secure);
-      await expect(api.fetch('/', { method: 'POST' })).rejects.toMatchObject({ outcome: 'unknown' });
-      expect(asked()).toBe('aa');
-    },
-  );
+  it('is ejected for `baseEjectionMs` if that is set, even if it refuses connections', async () => {
+    expect(await ejectionsAfter(refused, { baseEjectionMs: 10_000 })).toEqual([10, 20, 30, 40, 50, 60]);
+  });
+
+  it('costs one attempt for each further ejection while it refuses connections', async () => {
+    const { api, clock, asked } = setUpHttps((server) => (server === 'a' ? refused : 200));
+    for (let i = 0; i < 20; i++) await (await api.fetch('/')).text();
+    await clock.run(1000);
+    for (let i = 0; i < 20; i++) await (await api.fetch('/')).text();
+    expect(asked().filter((request) => request === 'GET a')).toHaveLength(6);
+  });
 });
 
 function setUpHttps(
@@ -689,23 +712,10 @@ const post = { method: 'POST', body: '{}' };
 describe('a POST that hits an untrusted certificate', () => {
   const bad = Object.assign(new Error('self-signed certificate'), { code: 'DEPTH_ZERO_SELF_SIGNED_CERT' });
 
-  it.each([
-    ['follow', ['POST a', 'OPTIONS a', 'POST b']],
-    ['manual', ['POST a', 'POST b']],
-  ] as const)('goes to another server, with redirect: %s', async (redirect, expected) => {
+  it.each(['follow', 'manual'] as const)('goes to another server, with redirect: %s', async (redirect) => {
     const { api, asked } = setUpHttps((server) => (server === 'a' ? bad : 200));
     expect(await (await api.fetch('/', { ...post, redirect })).text()).toBe('by b');
-    expect(asked()).toEqual(expected);
-  });
-
-  it.each([
-    ['https', ['POST a', 'OPTIONS a']],
-    ['http', ['POST a']],
-  ])('is not retried when an %s server redirected it to the untrusted host', async (scheme, expected) => {
-    const servers = [`${scheme}://a`, `${scheme}://b`];
-    const { api, asked } = setUpHttps((_, { init }) => (init.method === 'POST' ? bad : 200), { servers });
-    await expect(api.fetch('/', post)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
-    expect(asked()).toEqual(expected);
+    expect(asked()).toEqual(['POST a', 'POST b']);
   });
 
   it('is retried on another server by the reverse proxy', async () => {

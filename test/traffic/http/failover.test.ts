@@ -248,10 +248,9 @@ describe('a POST Request', () => {
   const origin = 'http://shop';
   const order = () => new Request(origin, { method: 'POST', body: 'order' });
 
-  it('is not retried through a custom fetch, which may have followed a redirect', async () => {
-    const { api, sent } = client({ origin }, (server) => (server === 'a' ? refused : 200));
-    await expect(api.fetch(order())).rejects.toThrow();
-    expect(sent).toHaveLength(1);
+  it('is retried through a custom fetch if its server refuses the connection', async () => {
+    const { api } = client({ origin }, (server) => (server === 'a' ? refused : 200));
+    expect(await (await api.fetch(order())).text()).toBe('by b');
   });
 
   it('keeps its body unread if there is no server', async () => {
@@ -335,7 +334,9 @@ describe("a sticky cookie with whenUnavailable: 'refuse'", () => {
       else response.writeHead(url === '/busy' ? 503 : 200).end('a');
     });
     const b = await SmallServer.http((_, response) => response.end('b'));
-    return await ProxyFixture.start([a, b], { sticky: { cookie: 'SRV', whenUnavailable: 'refuse' } });
+    return await ProxyFixture.start([a, b], {
+      sticky: { cookie: 'SRV', secret: 'a secret of sixteen bytes', whenUnavailable: 'refuse' },
+    });
   }
 
   it.each([

@@ -49,15 +49,13 @@ it.each([
 
 it.each([
   [3, 'its server refuses', REFUSED, false],
-  [1, 'the target of a redirect refuses, on the same port', REFUSED, true],
   [1, 'a read runs out of buffers', { code: 'ENOBUFS', syscall: 'read' }, true],
 ])('balancedFetch sends a POST %d times if %s', async (expected, _, fields, isUp) => {
   let posts = 0;
   const api = balancedFetch({
     servers: ['a.test:81'],
-    fetch(_url, init) {
-      if (init?.method === 'POST') posts++;
-      else if (isUp) return Promise.resolve(new Response(null));
+    fetch() {
+      posts++;
       return Promise.reject(failure(fields));
     },
   });

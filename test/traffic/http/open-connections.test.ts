@@ -55,7 +55,9 @@ describe('the default strategy', () => {
   });
 
   it('ignores the open streams of cookie sessions', async () => {
-    const { bench, open, addServerAndAsk } = await startWithOpenEnds({ sticky: { cookie: 'SRV' } });
+    const { bench, open, addServerAndAsk } = await startWithOpenEnds({
+      sticky: { cookie: 'SRV', secret: 'a secret of sixteen bytes' },
+    });
     await open('/stream', (await bench.ask()).headers['set-cookie']![0]!.split(';')[0]);
     expect(await addServerAndAsk()).toBe('aabb');
   });

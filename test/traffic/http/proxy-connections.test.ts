@@ -52,7 +52,7 @@ describe('connection failures', () => {
     const servers = [
       `https://127.0.0.1:${await freePort()}`,
       `https://${misnamed.node}`,
-      await SmallServer.http(mirror),
+      `http://${(await SmallServer.http(mirror)).node}`,
     ];
     const bench = await ProxyFixture.start(servers, { tls: { ca: authority.pem } });
     expect((await bench.ask({ method: 'POST', headers: { host: 'shop' } }, 'body')).body).toBe('body');

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from 'quorate/http';
 import { SmallServer } from '../health/node/small-server.ts';
-import { fakeFetch } from './fake-fetch.ts';
+import { fakeFetch, refused } from './fake-fetch.ts';
 
 const POST = {
   method: 'POST',
@@ -28,18 +28,21 @@ async function summarize(answer: Promise<Response>): Promise<unknown> {
   return [response.status, response.url, response.redirected, response.clone().redirected, await response.json()];
 }
 
-it.each([{}, { fetch }])('a POST is not retried when its server stops after a redirect: %o', async (options) => {
-  const server = createServer((_, response) => {
-    server.close();
-    response.writeHead(303, { location: '/thanks', connection: 'close' }).end();
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  await using api = balancedFetch({ servers: [`127.0.0.1:${(server.address() as AddressInfo).port}`], ...options });
-  await expect(api.fetch('/order', POST)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
-  expect(api.status()[0]!.requests).toBe(1);
-});
+it.each([{}, { fetch }, { fetch: wrapped }])(
+  'a POST is not retried when its server stops after a redirect: %o',
+  async (options) => {
+    const server = createServer((_, response) => {
+      server.close();
+      response.writeHead(303, { location: '/thanks', connection: 'close' }).end();
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    await using api = balancedFetch({ servers: [`127.0.0.1:${(server.address() as AddressInfo).port}`], ...options });
+    await expect(api.fetch('/order', POST)).rejects.toMatchObject({ code: 'no-answer', outcome: 'unknown' });
+    expect(api.status()[0]!.requests).toBe(1);
+  },
+);
 
-it.each([{}, { fetch: wrapped, log() {} }])(
+it.each([{}, { fetch: wrapped }])(
   'a POST is not retried when the target of its redirect is draining: %o',
   async (options) => {
     let orders = 0;
@@ -97,34 +100,30 @@ it('in a browser, balancedFetch lets the native `fetch` follow redirects', async
   expect(send.mock.calls[0]![1]).not.toHaveProperty('redirect');
 });
 
-it.each([
-  [wrapped, POST, 1],
-  [wrapped, { ...POST, redirect: 'manual' }, 0],
-  [wrapped, {}, 0],
-  [fetch, POST, 0],
-] as const)(
-  'with the `fetch` option %o and the request options %j, redirects log %d warnings',
-  async (fetch, init, count) => {
-    const log = vi.fn();
-    await using api = balancedFetch({ servers: [(await redirecting(303, '/thanks')).node], fetch, log });
-    for (let i = 0; i < 3; i++) await (await api.fetch('/order', init)).text();
-    expect(log).toHaveBeenCalledTimes(count);
-  },
-);
+it('in a browser, a refused POST has an unknown outcome, since it may have been redirected', async () => {
+  vi.stubGlobal('origin', 'http://page.test');
+  onTestFinished(() => void vi.unstubAllGlobals());
+  await using api = balancedFetch({ servers: ['a', 'b'], fetch: fakeFetch(() => refused).fetch });
+  await expect(api.fetch('/order', POST)).rejects.toMatchObject({ outcome: 'unknown' });
+});
 
-it.each([
-  ['http://a/order', ['POST a', 'POST b']],
-  ['http://a:81/thanks', ['POST a', 'OPTIONS a']],
-])(
-  'after a node-fetch ECONNREFUSED error for the URL %s, balancedFetch has sent the requests %j',
-  async (url, expected) => {
-    const error = Object.assign(new Error(`request to ${url} failed, reason: refused`), { code: 'ECONNREFUSED' });
-    const { fetch, sent } = fakeFetch((server, { init }) => (server === 'a' && init.method === 'POST' ? error : 200));
-    await using api = balancedFetch({ servers: ['a', 'b'], fetch, random: () => 0 });
-    await api.fetch('/order', POST).then(
-      (response) => response.text(),
-      () => {},
-    );
-    expect(sent.map(({ server, init }) => `${init.method} ${server}`)).toEqual(expected);
-  },
-);
+it('a custom `fetch` follows a redirect within the origin, but never gets another origin', async () => {
+  const other = await redirecting(200);
+  const paths: string[] = [];
+  const logging: typeof fetch = (input, init) => (paths.push(new URL(input as string).pathname), fetch(input, init));
+  for (const location of ['/same', `http://${other.node}/other`]) {
+    await using api = balancedFetch({ servers: [(await redirecting(303, location)).node], fetch: logging });
+    await (await api.fetch('/order', POST)).text();
+  }
+  expect(paths).toEqual(['/order', '/same', '/order']);
+});
+
+it('a streamed body follows a 303, but no other redirect', async () => {
+  const upload = async (status: number) => {
+    await using api = balancedFetch({ servers: [(await redirecting(status, '/next')).node] });
+    const init = { method: 'POST', body: new Blob(['order']).stream(), duplex: 'half' } as const;
+    return await (await api.fetch('/order', init)).json();
+  };
+  expect(await upload(303)).toMatchObject({ method: 'GET', url: '/next' });
+  await expect(upload(307)).rejects.toMatchObject({ outcome: 'unknown' });
+});

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkRequest, hasBrokenBody, readRequest, withReplayableBody } from '../../../src/traffic/http/request.ts';
+import { checkRequest, hasBrokenBody, readRequest } from '../../../src/traffic/http/request.ts';
 
 const ORIGIN = 'http://shop.test';
 const read = (input: string | URL | Request, init?: RequestInit) => readRequest(input, init, ORIGIN, true);
@@ -75,10 +75,4 @@ it('`readRequest` keeps repeated form fields', () => {
   const body = new FormData();
   for (const tag of 'ab') body.append('tag', tag);
   expect((readRequest('/', { body }, undefined, false).init!.body as FormData).getAll('tag')).toEqual(['a', 'b']);
-});
-
-it('a request with a replayable body is repeatable only if a retry is safe', () => {
-  const post = () =>
-    readRequest(new Request('http://a.test/', { method: 'POST', body: 'tea' }), undefined, 'http://a.test', false);
-  expect([true, false].map((isSafe) => withReplayableBody(post(), () => isSafe).canRepeat)).toEqual([true, false]);
 });

@@ -349,11 +349,11 @@ describe('when a server fails', () => {
   });
 
   it('each request adds to the retry budget that pays for retries', async () => {
-    const retryBudget = new RetryBudget({ ratio: 1, minPerSecond: 0 });
+    const budget = new RetryBudget({ ratio: 1, minPerSecond: 0 });
     const bench = await ProxyFixture.start(
       [`127.0.0.1:${await freePort()}`, await SmallServer.http(respondWith('b'))],
       {
-        retryBudget,
+        budget,
       },
     );
     expect(await bench.ask()).toMatchObject({ status: 200 });
@@ -622,7 +622,7 @@ describe('sticky sessions', () => {
   }
 
   it('use a proxy cookie that is hidden from servers and reveals no address', async () => {
-    const bench = await pair({ sticky: { cookie: 'SRV' } });
+    const bench = await pair({ sticky: { cookie: 'SRV', secret: 'a secret of sixteen bytes' } });
     const first = await bench.ask();
     const [app, cookie] = first.headers['set-cookie']!;
     expect(app).toBe('app=a');
@@ -913,7 +913,7 @@ describe('the proxy', () => {
   });
 
   it('refuses a misspelt `secret` option of the sticky cookie', async () => {
-    const sticky = { cookie: 'SRV', secrets: 'x'.repeat(16) };
+    const sticky = { cookie: 'SRV', secrets: 'x'.repeat(16) } as never;
     await expect(ProxyFixture.start([], { sticky })).rejects.toThrow('did you mean secret?');
   });
 });

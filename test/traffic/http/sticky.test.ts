@@ -12,7 +12,7 @@ import { fakeFetch } from './fake-fetch.ts';
 import { ProxyFixture } from './proxy-fixture.ts';
 
 type Fields = Record<string, string>;
-type Options = Pick<BalancedFetchOptions, 'sticky' | 'balancer' | 'clock' | 'ejection'>;
+type Options = Pick<ReverseProxyOptions, 'sticky' | 'balancer' | 'clock' | 'ejection'>;
 
 /** Servers a, b and c, which answer with their names. `script` holds the statuses and headers of the next responses. */
 async function startServers() {
@@ -205,7 +205,7 @@ describe('reverseProxy', () => {
 
   describe('with a cookie of its own', () => {
     async function startSession() {
-      const scene = await start('reverseProxy', { sticky: { cookie: 'SRV' } });
+      const scene = await start('reverseProxy', { sticky: { cookie: 'SRV', secret: 'a secret of sixteen bytes' } });
       const ask = async (cookie = '') => {
         const response = await scene.send({ cookie });
         return { by: await response.text(), cookie: response.headers.get('set-cookie')?.split(';')[0] };
@@ -237,7 +237,7 @@ describe('reverseProxy', () => {
   it.each([
     [{ header: 'x-user', maxLifeMs: 5000 }, 'maxLifeMs'],
     [{ cookie: 'SID', learn: true, secure: true }, 'secure'],
-    [{ cookie: 'SRV', maxSessions: 5 }, 'maxSessions'],
+    [{ cookie: 'SRV', secret: 'a secret of sixteen bytes', maxSessions: 5 }, 'maxSessions'],
   ])('warns of an option that does not apply to %j', async (sticky, option) => {
     const warnings = catchWarnings();
     await ProxyFixture.start([], { sticky });

@@ -61,6 +61,31 @@ describe('when a pod is replaced', () => {
   });
 });
 
+describe('when a Service has no pods left', () => {
+  it.each([
+    [{}, 'no-server'],
+    [{ allowEmpty: false }, '10.0.0.1'],
+  ])('balancedFetch with %j gets %s', async (options, expected) => {
+    const { api, servers } = setUp();
+    await using stock = balancedFetch({ servers, fetch, onError() {}, ...options });
+    await stock.ready();
+    await api.emit('MODIFIED', slice('a', []));
+    const answer = stock.fetch('/').then((response) => response.text());
+    expect(await answer.catch(({ code }: { code: string }) => code)).toBe(expected);
+  });
+
+  it('a balancer and an RPC client drop the last pod', async () => {
+    const { api, servers } = setUp();
+    const balancer = new RoundRobin();
+    void followEndpoints(balancer, servers);
+    await using client = rpcClient({ transport: new MemoryNetwork().transport('web'), servers });
+    await nextTurn();
+    await api.emit('MODIFIED', slice('a', []));
+    expect([balancer.nodes, client.status().servers]).toEqual([[], []]);
+    await servers.close();
+  });
+});
+
 describe('closing balancedFetch', () => {
   it('ends the watch without waiting for another list', async () => {
     const { api, servers } = setUp();

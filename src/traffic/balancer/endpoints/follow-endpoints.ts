@@ -3,6 +3,7 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/o
 import { createWarnOnce, resolveOnError, type LogOptions } from '../../../base/core/report.ts';
 import type { Endpoint } from '../../members/endpoint.ts';
 import {
+  checkAllowEmpty,
   EndpointsRefusedError,
   followSource,
   MAX_NODES,
@@ -42,7 +43,8 @@ export interface FollowEndpointsOptions extends LogOptions {
   /**
    * Whether to accept an empty list.
    *
-   * @defaultValue false: an empty list more often means that discovery failed than that all servers are gone
+   * @defaultValue true for `kubernetesEndpoints`. Otherwise false, since an empty list more often means that discovery
+   * failed than that all servers are gone
    */
   readonly allowEmpty?: boolean;
   /** The maximum number of servers in a list. A longer list is rejected. @defaultValue 65536 */
@@ -79,7 +81,7 @@ export async function followEndpoints(
   const warn = createWarnOnce(options);
   checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes', warn);
   checkBalancer('balancer', balancer);
-  const { signal, onEndpoints, allowEmpty = false } = options;
+  const { signal, onEndpoints } = options;
   const onError = resolveOnError(options) ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? MAX_NODES, { min: 1 });
   const update = applyingTo(balancer);
@@ -88,7 +90,7 @@ export async function followEndpoints(
     onEndpoints?.(endpoints);
     update(endpoints, skipped);
   };
-  const rules = { signal, maxNodes, apply, onError, allowsEmpty: () => allowEmpty };
+  const rules = { signal, maxNodes, apply, onError, allowEmpty: checkAllowEmpty(options) };
   await followSource(isMemberSource(source) ? source : once(namesOf('source', source)), rules);
 }
 

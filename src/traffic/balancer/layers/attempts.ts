@@ -27,6 +27,7 @@ import { isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.ts';
 import type { Balancer, Lease, RequestResult, PickView } from '../balancer.ts';
 import { checkBalancer } from '../checks.ts';
 import { pickWithView } from '../pick-view.ts';
+import { connectionFailureOf } from './connection-failure.ts';
 import { hasUntried, mayReachAnother } from './outage.ts';
 import { QueueTime } from './queue-time.ts';
 import { queues } from './server-queue.ts';
@@ -135,6 +136,9 @@ export const ANSWERED: RequestResult = { failed: false, aborted: false };
 export const FAILED: RequestResult = { failed: true, aborted: false };
 export const ABORTED: RequestResult = { failed: false, aborted: true };
 
+/** The result of an attempt that failed through the server's fault. */
+export const serverFailureOf = (error: unknown): RequestResult => connectionFailureOf(error) ?? FAILED;
+
 /**
  * Converts the error of an attempt into a result for the balancer. An abort by the caller does not count against the
  * server, unless it was a timeout, as with `AbortSignal.timeout`.
@@ -144,7 +148,7 @@ export const ABORTED: RequestResult = { failed: false, aborted: true };
 export function resultOf(error: unknown, signal: AbortSignal | undefined, hadMostTime: boolean): RequestResult {
   if (signal?.aborted === true) return hadMostTime && isOutOfTime(signal) ? FAILED : ABORTED;
   if (isOwnFault(error) || (error instanceof ReturnedFailure && error.status < 500)) return ABORTED;
-  return isNotYet(error) ? ANSWERED : FAILED;
+  return isNotYet(error) ? ANSWERED : serverFailureOf(error);
 }
 
 /** For each retry limit, whether it has its default value because the user did not set it. */
@@ -354,7 +358,7 @@ export class AttemptTracker<Context> {
     const wasMostlyQueued = this.#queueTime.exceedsServerTime;
     const ranOutOfTime = wasMostlyQueued && isQuorateError(error, 'timeout') && this.remainingMs < 1;
     const result = ranOutOfTime ? ABORTED : resultOf(error, signal, isFirst && !wasMostlyQueued);
-    lease.done(result === FAILED && signal?.aborted !== true && isAnswer?.(error) === true ? ANSWERED : result);
+    lease.done(result.failed === true && signal?.aborted !== true && isAnswer?.(error) === true ? ANSWERED : result);
   }
 
   /** Picks a server for an extra attempt, if the rules allow it. Charges the budget only if `pick` finds a server. */

@@ -13,6 +13,7 @@ import {
 } from '../../health/outlier-detector.ts';
 import { observeLease, type Balancer, type Lease, type PickView } from '../balancer.ts';
 import { EJECTED, MAINTENANCE, type Reasons } from '../reasons.ts';
+import { CONNECTION_REFUSED, CONNECTION_RESET } from './connection-failure.ts';
 import { isUsable } from './effective-state.ts';
 import { OUTRUN_WHILE_HUNG } from './hang-watch.ts';
 import { Layer, forbidInside, rankingLayerOf, walkLayers } from './layer.ts';
@@ -208,12 +209,13 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
 
   protected override given(lease: Lease): Lease {
     const { node } = lease;
-    const recordResult = (this.recordLatest = this.outlierDetector.begin(node));
+    const recordResult = (this.recordLatest = this.outlierDetector.beginAttempt(node));
     const probation = this.#ejected.get(node);
     return observeLease(lease, (result) => {
       if (result === OUTRUN_WHILE_HUNG) recordResult(true);
       if (result?.aborted === true) return;
-      recordResult(result?.failed === true);
+      const connection = result === CONNECTION_REFUSED ? 'refused' : result === CONNECTION_RESET ? 'reset' : undefined;
+      recordResult(result?.failed === true, connection);
       if (probation === undefined || probation !== this.#ejected.get(node)) return;
       probation.successes = result?.failed === true ? 0 : probation.successes + 1;
       if (probation.successes === SUCCESSES_TO_RETURN) this.endEjection(node);

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { TimeoutError } from '../../../base/core/errors.ts';
 import { isResourceExhausted } from '../../../base/core/reason.ts';
 import type { RequestResult } from '../../balancer/balancer.ts';
-import { ABORTED, ANSWERED, FAILED } from '../../balancer/layers/attempts.ts';
+import { ABORTED, ANSWERED, FAILED, serverFailureOf } from '../../balancer/layers/attempts.ts';
 import { isRefusal, REFUSAL } from '../response-times.ts';
 import type { PickView } from '../../balancer/balancer.ts';
 import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.ts';
@@ -181,9 +181,9 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
   onFailure(error: Error): void {
     const [call, lease] = [this.call!, this.lease!];
     if (this.isOrphaned) return this.abandon(FAILED);
-    if (this.isAnswered) return this.fail(FAILED, error);
+    if (this.isAnswered) return this.fail(serverFailureOf(error), error);
     if (call.wasStale && this.canRepeat) return this.send(lease);
-    lease.done(isResourceExhausted(error) || call.isTooLarge ? ABORTED : FAILED);
+    lease.done(isResourceExhausted(error) || call.isTooLarge ? ABORTED : serverFailureOf(error));
     const next = this.attempts.afterError(lease, error, !call.isSent, this.#queueAbort?.signal);
     if (next instanceof Promise) this.#sendLater(next);
     else this.#sendOrFail(next);

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { maxHeaderSize, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -26,7 +25,7 @@ import { CookieSessions } from '../../balancer/layers/sessions/cookie-sessions.t
 import { hmacSigner } from '../../balancer/node.ts';
 import type { HealthCheck } from '../../health/health-checks.ts';
 import { httpCheck } from '../../health/node/http-check.ts';
-import { SERVERS_KEYS, type FixedServers } from '../server-options.ts';
+import { parseOrigin, SERVERS_KEYS } from '../server-options.ts';
 import { pathChecks, ServerPool } from '../server-pool.ts';
 import { checkSticky, parseSticky } from '../sticky.ts';
 import { addressOf, Agents, type AgentSettings } from './agents.ts';
@@ -44,8 +43,6 @@ const NAME = 'this reverse proxy';
 const OPTION_KEYS = `${SERVERS_KEYS} sticky trustedProxies forwarded preserveHost tls silenceTimeoutMs errorPage
   requestHeaders responseHeaders connectTimeoutMs idleTimeoutMs maxHeaderBytes ignoreClientAbort` as const;
 const COOKIE_KEYS = 'maxIdleMs maxLifeMs path domain secure sameSite whenUnavailable';
-const UNUSED_TLS =
-  'the option tls of reverseProxy has no effect, so requests are sent unencrypted; give the servers as https:// URLs';
 
 /** The state that all requests of a reverse proxy share: settings, servers, connections and requests in flight. */
 export class ProxyHost {
@@ -103,6 +100,7 @@ export class ProxyHost {
     const setsCookie = isOwnCookie(sticky);
     this.pool = new ServerPool(poolOptions, {
       name: NAME,
+      parseName: (option, server) => parseOrigin(option, server, tls === undefined ? 'http' : 'https'),
       checks: pathChecks(options.checks, (path) => createHealthCheck(path, tls)),
       sticky: sticky === undefined || setsCookie ? undefined : parseSticky(sticky, options),
     });
@@ -131,21 +129,8 @@ export class ProxyHost {
       expire: (proxied) => proxied.expire(),
     });
     this.warnOnce = createWarnOnce(options);
-    this.#warnOfUnusedTls();
-    void this.pool.firstList?.then(() => this.#warnOfUnusedTls());
     this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
-  }
-
-  setServers(servers: FixedServers): void {
-    this.pool.setServers(servers);
-    this.#warnOfUnusedTls();
-  }
-
-  #warnOfUnusedTls(): void {
-    const servers = this.agents.settings.tls === undefined ? [] : this.pool.status();
-    if (servers.length > 0 && !servers.some(({ url }) => url.startsWith('https:')))
-      this.warnOnce(UNUSED_TLS, 'invalid-option', () => UNUSED_TLS);
   }
 
   handleRequest(request: IncomingMessage, response: ServerResponse): void {
@@ -249,10 +234,7 @@ function agentSettings(options: ReverseProxyOptions, { clock, timeoutMs }: Serve
   };
 }
 
-function createSessions(
-  pool: ServerPool,
-  { cookie, secret = randomBytes(32), ...options }: StickyCookie,
-): CookieSessions<HttpRequest> {
+function createSessions(pool: ServerPool, { cookie, secret, ...options }: StickyCookie): CookieSessions<HttpRequest> {
   const signer = hmacSigner(secret);
   // The prefix separates server id signatures from cookie signatures, so that neither can be used as the other.
   return new CookieSessions(pool.balancer, {

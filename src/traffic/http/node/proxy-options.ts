@@ -16,10 +16,8 @@ export interface StickyCookie extends Pick<
   /**
    * The secret that is used to sign the cookie and to hide the server address in it. Use at least 16 random bytes, the
    * same in all proxies.
-   *
-   * @defaultValue a random secret, so sessions are lost when the proxy restarts, and are not shared between proxies
    */
-  readonly secret?: string | Uint8Array;
+  readonly secret: string | Uint8Array;
 }
 
 /** Options of {@link reverseProxy}. */
@@ -34,7 +32,12 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
    *
    * @defaultValue none
    */
-  readonly sticky?: (StickyCookie | { readonly header: string }) & StickyOptions;
+  readonly sticky?: (
+    | StickyCookie
+    | { readonly header: string }
+    | { readonly cookie: string; readonly learn: boolean }
+  ) &
+    StickyOptions;
   /**
    * Whether a request stays open on its server after the client has left, until the response starts or times out. It
    * then keeps its place under `ConnectionLimits`. Set it if your servers finish their work anyway. nginx calls this
@@ -98,8 +101,8 @@ export interface ReverseProxyOptions extends Omit<ServersOptions, 'onError'> {
    */
   readonly maxHeaderBytes?: number;
   /**
-   * The TLS options for servers with `https://` URLs, such as `ca` or `servername`. A server given as `host:port` is
-   * reached over plain HTTP. The proxy warns if no server uses this option.
+   * The TLS options for the servers, such as `ca` or `servername`. With this option, a server given as `host:port` is
+   * reached over HTTPS. Only an `http://` URL stays plain.
    *
    * @defaultValue none: the default certificate authorities of Node.js are trusted
    */

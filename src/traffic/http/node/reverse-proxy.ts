@@ -39,10 +39,6 @@ export interface ReverseProxy extends AsyncDisposable {
    * requests, such as event streams. Safe to call twice.
    */
   close(): Promise<void>;
-}
-
-/** What {@link reverseProxy} returns: a {@link ReverseProxy} that can also wait for its servers. */
-export interface RunningReverseProxy extends ReverseProxy {
   /**
    * Resolves when a request would find a server: the list is known, and one server is up. With `checks`, that server has
    * passed a check. Without them, no server is contacted.
@@ -78,8 +74,8 @@ export interface RunningReverseProxy extends ReverseProxy {
  * - **Safety**: the strict parser of `node:http` reads all responses. The proxy rejects requests and responses whose
  *   length is ambiguous (request smuggling). It closes a connection if the server sends unrequested data.
  * - **HTTPS and HTTP/2**: to serve them, use `https.createServer(options, proxy)` or `http2.createSecureServer({
- *   ...options, allowHTTP1: true }, proxy)`. To reach HTTPS servers, use `https://` URLs, with custom certificates in
- *   `tls`.
+ *   ...options, allowHTTP1: true }, proxy)`. To reach HTTPS servers, use `https://` URLs, or set `tls`, which also
+ *   takes custom certificates.
  *
  * **Changing headers.** You cannot change hop-by-hop headers or the body length. `responseHeaders` does not
  * apply to error pages and interim responses.
@@ -117,7 +113,7 @@ export interface RunningReverseProxy extends ReverseProxy {
  *
  * @throws InvalidOptionError
  */
-export function reverseProxy(options: ReverseProxyOptions): RunningReverseProxy {
+export function reverseProxy(options: ReverseProxyOptions): ReverseProxy {
   const proxy = new ProxyHost(options);
   // HTTP/2 compatibility objects are treated as HTTP/1.1 objects. Code checks `http2StreamOf` where they differ.
   const listener = (
@@ -128,7 +124,7 @@ export function reverseProxy(options: ReverseProxyOptions): RunningReverseProxy 
     upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => proxy.upgrade(request, socket, head),
     ready: (limit?: ReadyOptions) => proxy.pool.ready(limit),
     status: () => proxy.pool.status(),
-    setServers: (servers: FixedServers) => proxy.setServers(servers),
+    setServers: (servers: FixedServers) => proxy.pool.setServers(servers),
     drain: (server: string, limit?: { readonly timeoutMs?: number }) => proxy.pool.drain(server, limit),
     resume: (server: string) => proxy.pool.resume(server),
     close: () => proxy.close(),

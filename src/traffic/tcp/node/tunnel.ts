@@ -6,7 +6,7 @@ import { isResourceExhausted, reasonOf } from '../../../base/core/reason.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { onDeadline } from '../../../base/waiting/index.ts';
 import type { Lease, PickView } from '../../balancer/balancer.ts';
-import { ABORTED, ANSWERED, AttemptTracker, FAILED } from '../../balancer/layers/attempts.ts';
+import { ABORTED, ANSWERED, AttemptTracker, serverFailureOf } from '../../balancer/layers/attempts.ts';
 import { createTargetResolver } from '../../health/node/checks.ts';
 import { NoAnswerError, type FailedAttempt } from '../../http/errors.ts';
 import { QueueTime } from '../../balancer/layers/queue-time.ts';
@@ -130,7 +130,7 @@ export class Tunnel {
     this.#cancelTimer?.();
     this.#failedAttempts.push({ server: serverLease.server.url, error });
     serverLease.server.lastError = error;
-    serverLease.done(isResourceExhausted(error) ? ABORTED : FAILED);
+    serverLease.done(isResourceExhausted(error) ? ABORTED : serverFailureOf(error));
     const attempts = this.#attempts;
     attempts.unreachable.add(serverLease.server.url);
     const giveUp = (): void => this.#fail(new NoAnswerError('a TCP connect', this.#failedAttempts, 'failed'));
