@@ -11,8 +11,10 @@ import { SmallServer } from '../health/node/small-server.ts';
 import { fakeFetch } from './fake-fetch.ts';
 import { ProxyFixture } from './proxy-fixture.ts';
 
+const SECRET = 'a secret of sixteen bytes';
+
 type Fields = Record<string, string>;
-type Options = Pick<ReverseProxyOptions, 'sticky' | 'balancer' | 'clock' | 'ejection'>;
+type Options = Pick<BalancedFetchOptions, 'sticky' | 'balancer' | 'clock' | 'ejection'>;
 
 /** Servers a, b and c, which answer with their names. `script` holds the statuses and headers of the next responses. */
 async function startServers() {
@@ -28,7 +30,7 @@ async function startServers() {
 
 async function start(kind: string, options: Options) {
   const scene = await startServers();
-  const proxy = kind === 'reverseProxy' ? await ProxyFixture.start(scene.servers, options) : undefined;
+  const proxy = kind === 'reverseProxy' ? await ProxyFixture.start(scene.servers, options as object) : undefined;
   const api = balancedFetch({
     servers: scene.servers.map(({ node }) => node),
     random: () => 0,
@@ -205,7 +207,7 @@ describe('reverseProxy', () => {
 
   describe('with a cookie of its own', () => {
     async function startSession() {
-      const scene = await start('reverseProxy', { sticky: { cookie: 'SRV', secret: 'a secret of sixteen bytes' } });
+      const scene = await start('reverseProxy', { sticky: { cookie: 'SRV', secret: SECRET } as StickyBy });
       const ask = async (cookie = '') => {
         const response = await scene.send({ cookie });
         return { by: await response.text(), cookie: response.headers.get('set-cookie')?.split(';')[0] };
@@ -237,7 +239,7 @@ describe('reverseProxy', () => {
   it.each([
     [{ header: 'x-user', maxLifeMs: 5000 }, 'maxLifeMs'],
     [{ cookie: 'SID', learn: true, secure: true }, 'secure'],
-    [{ cookie: 'SRV', secret: 'a secret of sixteen bytes', maxSessions: 5 }, 'maxSessions'],
+    [{ cookie: 'SRV', secret: SECRET, maxSessions: 5 }, 'maxSessions'],
   ])('warns of an option that does not apply to %j', async (sticky, option) => {
     const warnings = catchWarnings();
     await ProxyFixture.start([], { sticky });
