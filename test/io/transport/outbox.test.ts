@@ -60,7 +60,10 @@ it.each([1, 2, 3])('each queue keeps its order and names, even if channels share
     sent.push(`${name} ${tag}`);
     if (random() < (tag % 200 < 100 ? 0.02 : 0.9)) reader.write(outbox);
   }
-  for (let tag = 0; tag < 5; tag++) (outbox.add(channel('b', 1), body(tag, 50_000)), sent.push(`b ${tag}`));
+  for (let tag = 0; tag < 5; tag++) {
+    outbox.add(channel('b', 1), body(tag, 50_000));
+    sent.push(`b ${tag}`);
+  }
   reader.read(outbox.takeAll());
   const byQueue = (messages: string[]) => Object.groupBy(messages, (message) => message[0]!);
   expect(byQueue(reader.messages)).toEqual(byQueue(sent));
