@@ -104,7 +104,7 @@ export default {
       'deletes everything under a nested map key, including after it is recreated': 'replication/merge/state.test.ts',
     },
     'merge/replica': {
-      'a starting replica waits for a peer that is listed again, but not for removed peers':
+      'a starting replica waits for a peer that is listed again, but not for peers that left':
         'replication/merge/presence.test.ts',
     },
     'clock/broadcast': {
