@@ -127,6 +127,7 @@ export class RpcClient implements AsyncDisposable {
       throw error;
     }
     this.#endpoint.addClient(this);
+    this.#endpoint.requests.onPeerUp.add(this.#servers.reconnected);
     if (maxCalls !== undefined) this.#endpoint.requests.limitPending(maxCalls);
     const createSender = (preferred: readonly CallCodec[]): TransportSender =>
       new TransportSender(this.#endpoint, preferred, settings);
@@ -181,6 +182,7 @@ export class RpcClient implements AsyncDisposable {
    * twice.
    */
   async close(): Promise<void> {
+    this.#endpoint.requests.onPeerUp.delete(this.#servers.reconnected);
     this.#servers.close();
     this.#addresses.close();
     await this.#endpoint.removeClient(this);

@@ -218,6 +218,11 @@ export class RpcServerList {
     for (const id of this.#avoidedServers.keys()) this.#restore(id);
   };
 
+  /** Restores an avoided server that has connected again, since it has probably restarted. */
+  readonly reconnected = (id: NodeId): void => {
+    if (this.#avoidedServers.has(id)) this.#restore(id);
+  };
+
   #restore(id: NodeId): void {
     this.#avoidedServers.get(id)?.();
     this.#avoidedServers.delete(id);

@@ -28,6 +28,25 @@ it('a closing server waits for a high-latency client even after hundreds of othe
   await time.settled(closed);
 });
 
+it('a client uses a server again as soon as it has restarted', async () => {
+  const time = new VirtualTime();
+  const { clock } = time;
+  const network = new MemoryNetwork({ clock });
+  const start = () => {
+    const [transport, server] = [network.transport('a'), rpcServer({ services, clock })];
+    server.listen(transport);
+    return () => server.close().then(() => transport.close());
+  };
+  const stop = start();
+  const client = rpcClient({ transport: network.transport('client'), servers: ['a'], clock });
+  await time.settled(client.service(math).echo(1));
+  await time.settled(stop());
+  expect(client.status().servers).toEqual([{ id: 'a', isAvoided: true }]);
+  start();
+  await clock.run(100);
+  expect(client.status().servers).toEqual([{ id: 'a', isAvoided: false }]);
+});
+
 /** Closes a server with one caller, and counts the notices. The notices fail with `code`, if it is given. */
 async function countNotices(code: string | undefined): Promise<number> {
   const time = new VirtualTime();
