@@ -20,8 +20,8 @@ export type {
 } from '../traffic/resilience/breaker/circuit-breaker.ts';
 export { Fallback } from '../traffic/resilience/calls/fallback.ts';
 export type { FallbackOptions, FallbackStatus, FallbackTask } from '../traffic/resilience/calls/fallback.ts';
-export { backOff, isSafeToRepeat } from '../traffic/resilience/calls/repeating.ts';
-export type { BackOffOptions, RepeatRules } from '../traffic/resilience/calls/repeating.ts';
+export { isSafeToRepeat } from '../traffic/resilience/calls/repeating.ts';
+export type { RepeatRules } from '../traffic/resilience/calls/repeating.ts';
 export { Retry, type RetryOptions, type RetryStatus } from '../traffic/resilience/calls/retry.ts';
 export { TimeLimit, type TimeLimitOptions, type TimeLimitStatus } from '../traffic/resilience/calls/time-limit.ts';
 export { aimd, gradient2, vegas } from '../traffic/resilience/concurrency/algorithm.ts';
@@ -47,7 +47,6 @@ export { RedisRateLimiter } from '../traffic/resilience/fleet/redis-rate-limiter
 export type {
   NodeRedisClient,
   RedisRateLimiterOptions,
-  RedisRateLimiterStatus,
   ScriptClient,
 } from '../traffic/resilience/fleet/redis-rate-limiter.ts';
 export type {

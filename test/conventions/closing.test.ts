@@ -179,7 +179,7 @@ describe('a slow closing', () => {
 it('a closed fleet cache reads from the source, since deletes no longer reach it', async () => {
   const scene = new Scene();
   let price = 'old';
-  const cache = new FleetCache({ ...scene.member('a'), members: ['a'], load: () => price });
+  const cache = new FleetCache({ ttlMs: Infinity, ...scene.member('a'), members: ['a'], load: () => price });
   await cache.fetch('key');
   await cache.close();
   price = 'new';

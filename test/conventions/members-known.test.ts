@@ -102,7 +102,7 @@ describe('a source from gossip', () => {
     const listen = { host: '127.0.0.1', port: port! };
     await using member = await openMembership({ name: 'a', listen, seeds: seeds(`127.0.0.1:${port}`) });
     const members = memberEndpoints(member);
-    await using cache = new FleetCache({ transport: member.transport, members, load: () => 1 });
+    await using cache = new FleetCache({ ttlMs: Infinity, transport: member.transport, members, load: () => 1 });
     await cache.ready();
     expect(members.isKnown).toBe(true);
   });
@@ -167,7 +167,7 @@ describe('a source from gossip', () => {
     const scene = new Scene();
     const { member, transport } = gossip(scene, A);
     member.join({ [B]: B }).catch(() => {});
-    const cache = new FleetCache({ ...scene.options, transport, members: memberEndpoints(member), load: () => 1 });
+    const cache = new FleetCache({ ttlMs: Infinity, ...scene.options, transport, members: memberEndpoints(member), load: () => 1 });
     await scene.settle(cache.delete('key'));
     await scene.run(20_000);
     await scene.settle(cache.close());
@@ -530,7 +530,7 @@ describe('`ready`', () => {
   it('of a fleet cache does not take an invalid list for a known one, and rejects at `close`', async () => {
     const scene = new Scene();
     const { source: members } = manualSource(['not a name']);
-    const cache = new FleetCache({ ...scene.options, transport: scene.transport(A), members, load: () => 1 });
+    const cache = new FleetCache({ ttlMs: Infinity, ...scene.options, transport: scene.transport(A), members, load: () => 1 });
     await expect(scene.settle(cache.ready({ timeoutMs: 100 }))).rejects.toMatchObject({ code: 'not-ready' });
     const ready = cache.ready().catch((error: unknown) => error);
     await scene.settle(cache.close());

@@ -3,6 +3,7 @@ import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reporter, type Report } from '../../base/core/report.ts';
 import { ignoreRejection } from '../../base/core/callback-results.ts';
 import { CachedTime, checkSignal } from '../../base/waiting/index.ts';
+import { isOutOfTime } from '../resilience/verdict.ts';
 import { EvictionQueue } from './eviction-queue.ts';
 import { Entry, type EvictionPolicy } from './entry.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type CacheStatus,
   type EvictionReason,
   type FetchOptions,
+  type LoadContext,
   type SetOptions,
   type CacheSettings,
 } from './options.ts';
@@ -59,6 +61,8 @@ export class Cache<Key, Value> {
   #misses = 0;
   #staleOnError = 0;
   #evictions = 0;
+  /** Until when a value may stand in for a failed load. If set, it replaces `staleIfErrorMs`. @internal */
+  usableUntilOf: ((value: Value | undefined) => number) | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: CacheOptions<Key, Value> = {}) {
@@ -116,8 +120,8 @@ export class Cache<Key, Value> {
    *
    * Concurrent callers share one load. If it fails, they all get its error, and the next call loads again.
    *
-   * @throws any error that `load` throws; the signal's reason if it aborts, unless `staleIfTimeout` allows an
-   * expired value
+   * @throws any error that `load` throws or returns; the signal's reason if it aborts, unless it timed out and
+   * `staleIfErrorMs` allows an expired value
    * @throws QuorateError with code `timeout` after `loadTimeoutMs`, or with code `overloaded` if `maxLoads` loads are
    * already running
    */
@@ -145,8 +149,9 @@ export class Cache<Key, Value> {
       return await this.#loads!.wait(load, signal);
     } catch (error) {
       const old = this.#entries.get(key); // look it up again: it may have been deleted meanwhile
-      if (old === undefined || this.#staleMsOf(old) >= this.#settings.staleIfErrorMs) throw error;
-      if (signal?.aborted === true && !(this.#settings.staleIfTimeout && mayHideAbort(signal, old))) throw error;
+      if (old === undefined || !this.#mayStandIn(old)) throw error;
+      // An expired "not found" would hide the caller's timeout.
+      if (signal?.aborted === true && (old.value === undefined || !isOutOfTime(signal))) throw error;
       this.#staleOnError++;
       this.#reportOnce(error, key, load);
       return old.value as Value | undefined;
@@ -185,6 +190,11 @@ export class Cache<Key, Value> {
     return this.#entries.get(key);
   }
 
+  /** Lets a running load store an expired value, for callers that give up before the load ends. @internal */
+  storeExpired(key: Key, value: Value, load: LoadContext): void {
+    if (this.#loads!.isCurrent(key, load)) this.#store(key, value, 0, -Infinity);
+  }
+
   /** Removes all keys. */
   clear(): void {
     this.#loads?.invalidateAll();
@@ -216,6 +226,12 @@ export class Cache<Key, Value> {
   #staleMsOf(entry: Entry | undefined): number {
     if (entry === undefined) return Infinity;
     return entry.freshUntil === null ? -Infinity : this.#time.now() - entry.freshUntil;
+  }
+
+  /** Whether `fetch` may return the entry instead of an error. */
+  #mayStandIn(entry: Entry): boolean {
+    if (this.usableUntilOf === undefined) return this.#staleMsOf(entry) < this.#settings.staleIfErrorMs;
+    return this.#time.now() < this.usableUntilOf(entry.value as Value | undefined);
   }
 
   /** Whether the entry is fresh, or within one of the stale periods. */
@@ -374,11 +390,6 @@ export class Cache<Key, Value> {
     const hasExpired = reason !== 'delete' && this.#staleMsOf(entry) >= 0;
     this.#evicted.add(entry.value as Value, entry.key as Key, hasExpired ? 'expire' : reason);
   }
-}
-
-/** Whether the caller only ran out of time, and the entry has a value. An expired "not found" would hide the timeout. */
-function mayHideAbort(signal: AbortSignal, old: Entry): boolean {
-  return old.value !== undefined && (signal.reason as Partial<Error> | null)?.name === 'TimeoutError';
 }
 
 /**

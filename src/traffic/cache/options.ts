@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import type { LogOptions } from '../../base/core/report.ts';
 import { checkClock, systemRandom } from '../../base/core/system.ts';
 import type { EvictionPolicy, EvictionPolicyClass } from './entry.ts';
@@ -18,6 +18,8 @@ export interface LoadContext {
 /**
  * Loads the value of a key; return `undefined` if the key does not exist. `previous` is the expired value, if it is
  * still cached. Return it if the source reports no change.
+ *
+ * A returned `Error`, or a `Response` that is not `ok`, fails the load as if it had been thrown.
  */
 // `previous` is a separate parameter, because putting `Value` in the context type would break type inference.
 export type Loader<Key, Value> = (
@@ -114,18 +116,12 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    */
   readonly staleWhileRevalidateMs?: number;
   /**
-   * For this many milliseconds after a value expires, `fetch` returns it if the load fails.
+   * For this many milliseconds after a value expires, `fetch` returns it if the load fails, or if the caller's signal
+   * times out first, as that of `AbortSignal.timeout` does.
    *
    * @defaultValue 0: `fetch` throws the error of the load
    */
   readonly staleIfErrorMs?: number;
-  /**
-   * Whether `staleIfErrorMs` also applies if the caller's signal aborts with a `TimeoutError`, as that of
-   * `AbortSignal.timeout` does. Set it if callers give up before `loadTimeoutMs`.
-   *
-   * @defaultValue false: `fetch` throws the signal's reason
-   */
-  readonly staleIfTimeout?: boolean;
   /**
    * Lets `fetch` refresh a value shortly before it expires. Each call decides at random whether to start the refresh
    * (the XFetch algorithm). The longer the last load took, the earlier the refresh tends to start. This option scales
@@ -140,7 +136,11 @@ export interface CacheOptions<Key, Value> extends LogOptions {
    * @defaultValue 30,000, so that a load that hangs does not block its key forever
    */
   readonly loadTimeoutMs?: number;
-  /** How many loads may be in progress; more are refused with code `overloaded`. @defaultValue 4096 */
+  /**
+   * How many loads may be in progress; more are refused with code `overloaded`. Set it to protect the source.
+   *
+   * @defaultValue no limit
+   */
   readonly maxLoads?: number;
   /**
    * Called when a load fails and callers get an expired value instead. Also called when `ttlMs` or `sizeOf` fails for a
@@ -157,7 +157,7 @@ export interface CacheOptions<Key, Value> extends LogOptions {
 
 /** The names of the options that `Cache` and `FleetCache` share, for detecting unknown ones. */
 export const CACHE_KEYS = `maxEntries maxBytes sizeOf policy ttlMs notFoundTtlMs load mayExist staleWhileRevalidateMs
-  staleIfErrorMs staleIfTimeout earlyRefresh loadTimeoutMs maxLoads onError log clock random`;
+  staleIfErrorMs earlyRefresh loadTimeoutMs maxLoads onError log clock random`;
 
 /** Options of one `set`. */
 export interface SetOptions {
@@ -183,11 +183,8 @@ export interface CacheStatus {
   readonly staleHits: number;
   /** Calls of `get` and `fetch` that found no usable value. */
   readonly misses: number;
-  /**
-   * Misses that returned an expired value instead of an error, within `staleIfErrorMs`. The field is optional in the
-   * type, but `Cache` always sets it.
-   */
-  readonly staleOnError?: number;
+  /** Misses that returned an expired value instead of an error, within `staleIfErrorMs`. */
+  readonly staleOnError: number;
   /** Entries evicted because the cache was full. */
   readonly evictions: number;
   /** Loads that are in progress. */
@@ -220,7 +217,7 @@ export type CacheSettings<K, V> = Required<
 export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): CacheSettings<Key, Value> {
   const { maxBytes, sizeOf, ttlMs = Infinity, policy: Policy } = checkOptions('options', options);
   checkOptionKeys('Cache', options, `${CACHE_KEYS} onEvict`);
-  const { random = systemRandom, loadTimeoutMs = 30_000, maxLoads = 4096 } = options;
+  const { random = systemRandom, loadTimeoutMs = 30_000, maxLoads = Infinity } = options;
   for (const name of ['sizeOf', 'load', 'mayExist', 'onError', 'onEvict', 'policy', 'random'] as const) {
     if (options[name] !== undefined) checkFunction(name, options[name] as () => unknown);
   }
@@ -241,10 +238,9 @@ export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): C
     notFoundTtlMs: checkNumber('notFoundTtlMs', notFoundTtlMs, DURATION),
     staleWhileRevalidateMs: duration('staleWhileRevalidateMs'),
     staleIfErrorMs: duration('staleIfErrorMs'),
-    staleIfTimeout: checkBoolean('staleIfTimeout', options.staleIfTimeout ?? false),
     earlyRefresh: duration('earlyRefresh'),
     loadTimeoutMs: checkNumber('loadTimeoutMs', loadTimeoutMs, { min: 1, integer: false }),
-    maxLoads: checkNumber('maxLoads', maxLoads, { min: 1 }),
+    maxLoads: maxLoads === Infinity ? maxLoads : checkNumber('maxLoads', maxLoads, { min: 1 }),
     clock: checkClock(options.clock),
     createPolicy: () => (Policy === undefined ? new GuardedSieve(limits) : new Policy(random)),
     random,

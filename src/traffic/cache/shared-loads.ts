@@ -3,9 +3,13 @@ import { evictOldest } from '../../base/collections/evict.ts';
 import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { describeValue, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
+import { throwIfFailure } from '../../base/core/response.ts';
 import { Deadlines, timerBackup, watchTimeout, holdRequest } from '../../base/waiting/index.ts';
 import type { EvictionQueue } from './eviction-queue.ts';
 import type { LoadContext, Loader } from './options.ts';
+
+/** How many keys may have abandoned loads whose results are still stored. */
+const MAX_ABANDONED = 10_000;
 
 /** One load of a key, shared by all waiting callers. It is also the context passed to the loader. */
 export class Load<Key, Value> implements LoadContext {
@@ -111,6 +115,11 @@ export class SharedLoads<Key, Value> {
     return this.#current.has(key);
   }
 
+  /** Whether this is the key's running load, and no change of the key has made it stale. */
+  isCurrent(key: Key, load: LoadContext): boolean {
+    return this.#current.get(key) === load;
+  }
+
   /** Joins the key's running load, or starts one. @throws OverloadedError */
   join(key: Key, previous: Value | undefined): Load<Key, Value> {
     this.#timeOutOverdue();
@@ -167,6 +176,7 @@ export class SharedLoads<Key, Value> {
     const { key, startedAt } = load;
     try {
       const value = await loader(key, load, load.previous);
+      throwIfFailure('load', value);
       const mayStore = this.#mayStore(load);
       if (this.#end(load)) load.result.resolve(value);
       if (mayStore) this.#abandoned.delete(key);
@@ -186,7 +196,7 @@ export class SharedLoads<Key, Value> {
   #abandon(load: Load<Key, Value>, reason: unknown): void {
     if (this.#current.get(load.key) === load && !load.hasReadSignal) {
       load.ticket = this.#abandoned.get(load.key) ?? Symbol();
-      evictOldest(this.#abandoned.set(load.key, load.ticket), this.#options.maxLoads);
+      evictOldest(this.#abandoned.set(load.key, load.ticket), MAX_ABANDONED);
     }
     if (this.#end(load)) load.abort(reason);
   }

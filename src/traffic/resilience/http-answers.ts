@@ -3,14 +3,13 @@
  * throws.
  */
 import type { Clock } from '../../base/core/clock.ts';
-import { isUnavailable, isErrorStatus, responseStatusOf } from '../../base/core/http-status.ts';
+import { isUnavailable, responseStatusOf } from '../../base/core/http-status.ts';
 import { isError, causesOf, retryAfterOf } from '../../base/core/reason.ts';
-import { warnOnce } from '../../base/core/report.ts';
 import { failedStatusOf, retryAfterHeaderOf } from '../../base/core/response.ts';
 import { parseRetryAfter } from '../../base/core/system.ts';
 
 /** Policies count only temporary errors as failures. Any other status would recur, even with a healthy server. */
-const isTemporaryStatus = (status: number): boolean => isUnavailable(status) && status !== 505;
+export const isTemporaryStatus = (status: number): boolean => isUnavailable(status) && status !== 505;
 
 /** The body of a response: a web stream or a Node.js stream. */
 interface Body {
@@ -44,18 +43,13 @@ export function returnedFailureOf(result: unknown): Error | undefined {
   return status !== undefined && isTemporaryStatus(status) ? new ReturnedFailure(status, result) : undefined;
 }
 
-/**
- * Runs a user's classifier on a {@link ReturnedFailure}. A classifier written for thrown errors may throw, for example
- * on `error.cause.code`. In that case this function warns and returns `undefined`, so the caller still gets its
- * `Response`.
- */
-export function tryClassify<T>(judge: () => T): T | undefined {
+/** Runs a user's classifier on a task's result. If it throws, nobody gets the result, so its connection is freed. */
+export function classifyResult<T>(result: unknown, classify: () => T): T {
   try {
-    return judge();
-  } catch {
-    const remedy = 'let it accept errors with only status and response';
-    warnOnce(remedy, 'invalid-option', () => `an error predicate threw for a Response; ${remedy}`);
-    return undefined;
+    return classify();
+  } catch (error) {
+    discard(result);
+    throw error;
   }
 }
 
@@ -67,17 +61,17 @@ export function discard(response: unknown): void {
   body.on?.('error', () => {}).destroy();
 }
 
-/** The HTTP status from 400 to 599 that an error or one of its causes has. */
+/** The HTTP status from 300 to 599 that an error or one of its causes has. */
 export function statusOf(error: unknown): number | undefined {
   return (causesOf(error) as HttpError[])
     .map((cause) => responseStatusOf(cause.response) ?? responseStatusOf(cause))
-    .find(isErrorStatus);
+    .find((status): status is number => typeof status === 'number' && status >= 300 && status < 600);
 }
 
 /** How long an error asks its caller to wait, by `retryAfterMs` or by the header `Retry-After`; 0 if it does not. */
 export function requestedWaitOf(error: unknown, clock: Clock): number {
   const header = (causesOf(error) as HttpError[])
-    .map(({ response }) => retryAfterHeaderOf(response))
+    .map((cause) => retryAfterHeaderOf(cause.response ?? cause))
     .find((text) => text !== '');
   return retryAfterOf(error) ?? parseRetryAfter(header ?? '', clock) ?? 0;
 }

@@ -21,10 +21,13 @@ export interface CallOptions {
 /**
  * A policy lets each call through, delays it, or refuses it. Combine policies with `wrap`.
  *
- * A call that waits in a policy keeps the process alive. If a task returns a `Response` with status 408, 429, or 5xx
- * other than 501 and 505, `Retry`, `Failover` and `AdaptiveThrottle` count a failure. So does `CircuitBreaker`, except
- * for 429. `ConcurrencyLimiter` treats 503 and 504 as overload. `judge`, `isRetryable` and `isDrop` get such a response
- * as an error with `status` and `response`. If they throw, the caller gets the response, with a warning.
+ * A call that waits in a policy keeps the process alive.
+ *
+ * An HTTP status counts the same whether the task returns the `Response` or throws an error that has it. `Retry`,
+ * `Failover` and `AdaptiveThrottle` count a failure for 408, 429, and 5xx other than 501 and 505. So does
+ * `CircuitBreaker`, except for 429. `ConcurrencyLimiter` treats 503 and 504 as overload. `judge`, `isRetryable` and
+ * `isDrop` get such a returned response as an error with `status` and `response`. If they throw, the call rejects with
+ * their error.
  */
 export interface Policy {
   /** The kind of policy, which `wrap` uses to check the order. Omit it in custom policies; they may go anywhere. */

@@ -4,7 +4,7 @@ import { ignoreRejection } from '../../base/core/callback-results.ts';
 import { checkClock, systemRandom } from '../../base/core/system.ts';
 import { onAbort } from '../../base/waiting/index.ts';
 import { TimeWindow } from './breaker/outcome-window.ts';
-import { returnedFailureOf, tryClassify } from './http-answers.ts';
+import { classifyResult, returnedFailureOf } from './http-answers.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.ts';
 import { isOutOfTime, verdictOf, type Verdict } from './verdict.ts';
 
@@ -21,8 +21,8 @@ export interface AdaptiveThrottleOptions {
   /**
    * Classifies an error: `failed` means that the server did not accept the call.
    *
-   * @defaultValue the default `judge` of `CircuitBreaker`, except that a returned `Response` with status 429 counts as
-   * `failed`
+   * @defaultValue the default `judge` of `CircuitBreaker`, except that status 429 and a server's `rate-limited` count
+   * as `failed`
    */
   readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
@@ -132,14 +132,16 @@ export class AdaptiveThrottle implements Policy {
     const unwatch = signal && onAbort(signal, () => isOutOfTime(signal) && countOnce());
     let isAccepted = true;
     try {
-      const result = await task(signal);
+      let result: T;
+      try {
+        result = await task(signal);
+      } catch (error) {
+        isAccepted = this.#wasAccepted(error, signal);
+        throw error;
+      }
       const failure = returnedFailureOf(result);
-      isAccepted =
-        failure === undefined || tryClassify(() => ignoreRejection(this.#judge(failure, signal))) !== 'failed';
+      if (failure !== undefined) isAccepted = classifyResult(result, () => this.#wasAccepted(failure, signal));
       return result;
-    } catch (error) {
-      isAccepted = ignoreRejection(this.#judge(error, signal)) === 'ignored';
-      throw error;
     } finally {
       unwatch?.();
       countOnce();
@@ -151,6 +153,10 @@ export class AdaptiveThrottle implements Policy {
   status(): AdaptiveThrottleStatus {
     const refusalRate = this.#refusalRate(this.#clock.now());
     return { calls: this.#calls.calls, accepted: this.#acceptedCalls.calls, refusing: refusalRate };
+  }
+
+  #wasAccepted(error: unknown, signal: AbortSignal | undefined): boolean {
+    return ignoreRejection(this.#judge(error, signal)) !== 'failed';
   }
 
   #admit(now: number): boolean {

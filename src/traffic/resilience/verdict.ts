@@ -6,13 +6,10 @@ import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../
 import { isInterruption } from '../../base/core/network-errors.ts';
 import { isDefiniteRefusal } from '../../base/core/outcome.ts';
 import { causesOf, isResourceExhausted } from '../../base/core/reason.ts';
-import { ReturnedFailure, statusOf } from './http-answers.ts';
+import { isTemporaryStatus, statusOf } from './http-answers.ts';
 
 /** Whether an error counts as a failure of the service or is ignored. */
 export type Verdict = 'failed' | 'ignored';
-
-/** The HTTP statuses by which a server refuses the content of a request. */
-const BAD_INPUT_STATUSES: readonly (number | undefined)[] = [400, 413, 414, 415, 422];
 
 /** Matches any of the patterns, which are separated by white space. */
 const anyOf = (patterns: string): RegExp => RegExp(`^(${patterns.replace(/\s/g, '|')})$`);
@@ -37,6 +34,13 @@ unknown-(command|function|request|transaction) unsupported-platform version-diff
 /** The error codes of the kind `not-yet`. They are copied from the error table too. */
 const NOT_YET_CODES = /* @__PURE__ */ anyOf(`branch-busy change-in-progress checkpoint-under-way not-leader opening
 proposal-lost replaced transfer(-timeout|ring)`);
+
+/**
+ * The standard codes with which a healthy server refuses one call, as HTTP does with 4xx. Their outcome does not matter
+ * here: a third-party gRPC server states none.
+ */
+const REFUSAL_CODES = /* @__PURE__ */ anyOf(`already-exists (change|command)-rejected conflict failed-precondition
+invalid-input not-found out-of-range permission-denied unauthenticated`);
 
 /** The first `QuorateError` in the chain of causes, which decides what an error means. */
 export function quorateCauseOf(error: unknown): QuorateError | undefined {
@@ -92,9 +96,6 @@ export function isOwnFault(error: unknown): boolean {
 /**
  * Whether the error has the kind `not-yet`, like `not-leader`: the server is healthy, and something else must finish
  * first.
- *
- * Compatibility: the other errors whose `fault` is `neither`, such as `not-found`, `conflict` and `closed`, count as
- * failures. A misconfigured, lagging or stopped server answers with them, and programs rely on leaving that server.
  */
 export function isNotYet(error: unknown): boolean {
   return NOT_YET_CODES.test(quorateCauseOf(error)?.code ?? '');
@@ -107,16 +108,21 @@ export function isOutOfTime(signal: AbortSignal | undefined): boolean {
 }
 
 /**
- * Whether the caller is clearly at fault: its input was rejected, or a handler returned a custom code such as
- * `sold-out`. A 401, 404 or 409 does not count, since it may come from an expired token, a lagging replica or a
- * misconfigured server.
+ * Whether a healthy server has answered: with a status that is no failure in a returned `Response`, with a standard
+ * refusal such as `not-found`, or with a handler's custom code such as `sold-out`.
  */
-export function isCallersMistake(error: unknown): boolean {
+function isHealthyAnswer(error: unknown): boolean {
   const quorateError = quorateCauseOf(error);
-  if (quorateError) return isSameEverywhere(error) || (isDefiniteRefusal(quorateError) && CUSTOM_CODE in quorateError);
-  return (
-    BAD_INPUT_STATUSES.includes(statusOf(error)) && !isResourceExhausted(error) && !causesOf(error).some(isInterruption)
-  );
+  if (quorateError)
+    return REFUSAL_CODES.test(quorateError.code) || (isDefiniteRefusal(quorateError) && CUSTOM_CODE in quorateError);
+  const status = statusOf(error);
+  if (status === undefined || isTemporaryStatus(status)) return false;
+  return !isResourceExhausted(error) && !causesOf(error).some(isInterruption);
+}
+
+/** Whether the error concerns only this call: the call is invalid, or a healthy server has refused it. */
+export function isCallersMistake(error: unknown): boolean {
+  return isSameEverywhere(error) || isHealthyAnswer(error);
 }
 
 /**
@@ -129,9 +135,11 @@ export function verdictOf(error: unknown, signal: AbortSignal | undefined): Verd
 }
 
 /**
- * The default `judge` of breakers. Also ignores a returned 429, so that one rate-limited user cannot lock out all
- * users.
+ * The default `judge` of breakers. A healthy server's refusal is a success, whether it is thrown or returned. An invalid
+ * call is not, since it may never have been sent. A rate limit is ignored, so that one user cannot lock out all users.
  */
-export function breakerVerdictOf(error: unknown, signal: AbortSignal | undefined): Verdict {
-  return error instanceof ReturnedFailure && error.status === 429 ? 'ignored' : verdictOf(error, signal);
+export function breakerVerdictOf(error: unknown, signal: AbortSignal | undefined): Verdict | 'succeeded' {
+  if (signal?.aborted === true) return verdictOf(error, signal);
+  if (statusOf(error) === 429 || quorateCauseOf(error)?.code === 'rate-limited') return 'ignored';
+  return isHealthyAnswer(error) && !isSameEverywhere(error) ? 'succeeded' : verdictOf(error, signal);
 }

@@ -91,12 +91,7 @@ export class WrappedPolicy<Signal extends AbortSignal | undefined = AbortSignal 
   }
 
   /** Runs a task through all policies. Rejects with the error of a policy or of the task. */
-  async run<T>(
-    // Compatibility: `& object` loosens TypeScript's check of this parameter, so that one variable can hold wrapped
-    // policies both with and without a time limit.
-    task: ((signal: Signal) => T | Promise<T>) & object,
-    options: CallOptions = {},
-  ): Promise<T> {
+  async run<T>(task: (signal: Signal) => T | Promise<T>, options: CallOptions = {}): Promise<T> {
     const mayQueue = this.parts.some(({ kind }) => kind === 'concurrency-limit');
     return await this.#runFrom(0, task as Task<T>, options, mayQueue ? queuedSignalOf(options) : signalOf(options));
   }

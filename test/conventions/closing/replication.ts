@@ -149,8 +149,8 @@ export default {
   },
   FleetCache(scene) {
     const options = { members, load: (key: string) => key };
-    scene.peer(new FleetCache({ ...scene.member('b'), ...options }));
-    const part = new FleetCache({ ...scene.member('a'), ...options });
+    scene.peer(new FleetCache({ ttlMs: Infinity, ...scene.member('b'), ...options }));
+    const part = new FleetCache({ ttlMs: Infinity, ...scene.member('a'), ...options });
     const fetch = () => Promise.all([...'123456'].map((key) => part.fetch(key)));
     return { part, calls: { delete: () => part.delete('1'), clear: () => part.clear() }, mayResolve: { fetch } };
   },

@@ -23,7 +23,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     StreamTransport.connected Streams.streams Task.gather Tasks.failed Tasks.get TransactionOperator.count
     TransactionOperator.get TransactionOperator.list TransactionTable.count TransactionTable.get TransactionTable.list
     TransactionTable.overdueNames TransactionTable.woken WaitingQueue.wait XaBranches.prepared XaBranches.settled
-    backOff capacity checkSeed inspectFileJournal listAt load optimalStrategy readKeyFile
+    capacity checkSeed inspectFileJournal listAt load optimalStrategy readKeyFile
     drained sleepInBackground storeStatus`,
   'a tool for tests': `
     ConformanceCase.run DatabaseTestApp.runOn HistoryRecorder.record RecordingTransport.close TestApp.close

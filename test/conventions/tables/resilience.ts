@@ -41,7 +41,7 @@ const queued: WaitCheck = {
 
 export default {
   'quorate/resilience': {
-    plain: `PolicyOrderError RefusedError backOff expressRateLimitStore gcra isOutOfTime isOwnFault isSafeToRepeat
+    plain: `PolicyOrderError RefusedError expressRateLimitStore gcra isOutOfTime isOwnFault isSafeToRepeat
       isSameEverywhere slidingCounter slidingLog`,
     rows: {
       AdaptiveThrottle: passThroughRow((more) => new r.AdaptiveThrottle(more)),

@@ -106,7 +106,7 @@ const replication: Loans = {
     const members = () => lend(['a']);
     keep(openClient({ transport: transport(), members: lend(['b']), state: defineState({}, {}) }));
     const broadcast = keep(new CausalBroadcast({ transport: transport(), members: members() }));
-    const cache = keep(new FleetCache({ transport: transport(), members: members(), load: () => 1 }));
+    const cache = keep(new FleetCache({ ttlMs: Infinity, transport: transport(), members: members(), load: () => 1 }));
     const heartbeats = keep(new Heartbeats({ transport: transport(), gpid }));
     const replica = keep(
       await openMergeReplica({ transport: transport(), members: lend({ a: null }), shape: { n: counter() } }),

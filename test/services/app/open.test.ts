@@ -132,7 +132,7 @@ describe('the parts of an app', () => {
   it('a rate limiter in memory keeps the debt of an idle key for several windows', async () => {
     const clock = new VirtualClock();
     await using app = await openApp('memory:', { clock });
-    const limiter = app.rateLimiter('a', { limit: 3, windowMs: 3000, allowDebt: true });
+    const limiter = app.rateLimiter('a', { limit: 3, windowMs: 3000 });
     await Promise.all([limiter.charge('k', 30), clock.run(4000)]);
     for (let i = 0; i < 4; i++) await Promise.all([limiter.allow('other'), clock.run(4000)]);
     const [{ resetMs }] = await Promise.all([limiter.look('k'), clock.run(1)]);

@@ -50,10 +50,10 @@ it.each([500, 2500, 60_000])(
   async (ms) => {
     const { optionsOf, listAfter, settle, errors, join } = setUp();
     const [a, b, listener] = [optionsOf('a'), optionsOf('b'), join('x', 'xy')];
-    const cache = new FleetCache({ ...a, members: ['a'], load: () => 1 });
+    const cache = new FleetCache({ ttlMs: Infinity, ...a, members: ['a'], load: () => 1 });
     const replica = await openMergeReplica({ ...a, shape, members: { b: null } });
     await cache.fetch('key');
-    const deleter = new FleetCache({ ...b, members: listAfter(ms, 'a'), load: () => 1 });
+    const deleter = new FleetCache({ ttlMs: Infinity, ...b, members: listAfter(ms, 'a'), load: () => 1 });
     const writer = await openMergeReplica({ ...b, shape, members: listAfter(ms, 'a') });
     const sender = join('y', listAfter(ms, 'xy'));
     writer.data.tags.add('x');

@@ -72,8 +72,6 @@ describe('FleetCache hot cache with a TTL function', () => {
   });
 });
 
-it('every FleetCache member can fetch a non-string key without an error', async () => {
-  const { a, b, c, errors } = setUp();
-  for (const member of [a, b, c]) expect(await member.fetch(42 as never)).toBe('old');
-  expect(errors).toEqual([]);
+it.each(['fetch', 'delete'] as const)('FleetCache.%s refuses a key that is no string', async (method) => {
+  await expect(setUp().a[method](42 as never)).rejects.toThrow('key is 42; it must be a string');
 });

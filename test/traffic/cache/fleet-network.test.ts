@@ -20,7 +20,7 @@ async function setUp(loadMs = 0, options: Partial<FleetCacheOptions<unknown>> = 
   const caches = INITIAL.map((instance) => {
     const transport = connect(instance);
     onTestFinished(() => transport.close());
-    return new FleetCache({ transport, members, load, clock, onError() {}, ...options });
+    return new FleetCache({ ttlMs: Infinity, transport, members, load, clock, onError() {}, ...options });
   });
   const fetchAll = () => world.settle(Promise.all(caches.map((cache) => cache.fetch(key))));
   async function timeOf(call: Promise<unknown>): Promise<number> {
@@ -100,13 +100,13 @@ it("FleetCache does not warn when a key's owner has two separate brief outages",
   const warnings = catchWarnings();
   const scene = new Scene();
   const options = { members: ['a', 'b'], load: () => 'value', clock: scene.clock };
-  await using a = new FleetCache({ ...options, transport: scene.transport('a') });
+  await using a = new FleetCache({ ttlMs: Infinity, ...options, transport: scene.transport('a') });
   const keys = (round: number): string[] => Array.from({ length: 10 }, (_, i) => `${round} ${i}`);
   const fetchAll = (round: number): Promise<unknown> =>
     scene.settled(Promise.all(keys(round).map((key) => a.fetch(key))));
   await fetchAll(1);
   const transport = scene.transport('b');
-  await using b = new FleetCache({ ...options, transport });
+  await using b = new FleetCache({ ttlMs: Infinity, ...options, transport });
   await scene.clock.run(20_000);
   await fetchAll(2);
   expect(b.status().own.loads).toBeGreaterThan(0);
@@ -123,7 +123,7 @@ it('FleetCache waits for a slow owner beyond 30 seconds if `loadTimeoutMs` allow
 it('clear() removes a value that a member copied before the owner was cleared', async () => {
   const scene = new Scene();
   const options = { members: ['a', 'b'], load: () => 'local', clock: scene.clock };
-  await using a = new FleetCache({ ...options, transport: scene.transport('a') });
+  await using a = new FleetCache({ ttlMs: Infinity, ...options, transport: scene.transport('a') });
   let value = 'old';
   const handler = async (body: unknown): Promise<unknown> => {
     if ((body as { type: string }).type === 'fetch') return { value };
@@ -142,7 +142,7 @@ it('clear() removes a value that a member copied before the owner was cleared', 
 async function withHangingOwner() {
   const scene = new Scene();
   const cache = new FleetCache({
-    members: ['a', 'b'],
+    ttlMs: Infinity, members: ['a', 'b'],
     load: () => 'local',
     clock: scene.clock,
     transport: scene.transport('a'),
@@ -188,7 +188,7 @@ it('FleetCache uses an id as an address only if it looks like one and the transp
   const setAddress = vi.spyOn(transport, 'setAddress').mockReturnValue();
   vi.spyOn(transport, 'status').mockReturnValue({ peers: [{ id: 'known:1', address: 'proxy:1' }] } as never);
   const cache = new FleetCache({
-    transport,
+    ttlMs: Infinity, transport,
     members: ['a', 'b', 'known:1', 'new:1'],
     load: () => 1,
     clock: scene.clock,

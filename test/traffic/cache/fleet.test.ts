@@ -173,6 +173,7 @@ it.each([
   [{ load: undefined }, 'load is undefined'],
   [{ transport: {} }, 'transport is an object; it must be a transport'],
   [{ members: 'abc' }, 'members is "abc"; it must be a list of ids'],
+  [{ ttlMs: undefined }, 'ttlMs is undefined; it must be set'],
   [{ hotTtlMs: -1 }, 'hotTtlMs is -1'],
 ])('FleetCache rejects the invalid options %o', (options, message) => {
   const { open } = setUp();
@@ -308,4 +309,11 @@ it('FleetCache reports a failing member source, and keeps the last member list',
   await using d = open('d', { members: lists() });
   await clock.run(0);
   expect([d.status().members, errors]).toMatchObject([ids, [{ message: 'no registry' }]]);
+});
+
+it('FleetCache loads each key of a large batch once, at its owner', async () => {
+  const { a, b, clock, errors } = setUp({ members: ['b'], load: (key) => new Promise((resolve) => clock.after(20, () => resolve(key))) });
+  const keys = Array.from({ length: 6000 }, (_, i) => `k${i}`);
+  const [values] = await Promise.all([Promise.all(keys.map((key) => a.fetch(key))), clock.run(100)]);
+  expect([values, a.status().own.loads, b.status().own.loads, errors]).toEqual([keys, 0, 6000, []]);
 });

@@ -114,18 +114,19 @@ describe('a load that all callers have left', () => {
     expect(await finish(1, 'old')).toBeUndefined();
   });
 
-  it('is forgotten once the loads of `maxLoads` other keys have been left', async () => {
+  it('is forgotten once the loads of 10,000 other keys have been left', async () => {
     const { cache, clock } = setUp({
-      maxLoads: 2,
+      maxEntries: 20_000,
       load: (key) => new Promise((resolve) => clock.after(10, () => resolve(key))),
     });
-    for (const key of 'abc') {
+    const keys = Array.from({ length: 10_001 }, (_, i) => `k${i}`);
+    for (const key of keys) {
       const caller = new AbortController();
       cache.fetch(key, { signal: caller.signal }).catch(() => {});
       caller.abort('gone');
     }
     await clock.run(10);
-    expect([...cache.keys()]).toEqual(['b', 'c']);
+    expect([...cache.keys()]).toEqual(keys.slice(1));
   });
 
   it('does not overwrite the result of a later load', async () => {
@@ -145,4 +146,21 @@ describe('a load that all callers have left', () => {
     act(scene);
     expect(await scene.finish(0, 'old')).toBeUndefined();
   });
+});
+
+it('a default cache loads a batch of more keys than it holds', async () => {
+  const cache = new Cache({ load: (key: number) => Promise.resolve(key) });
+  const keys = Array.from({ length: 12_000 }, (_, key) => key);
+  expect(await Promise.all(keys.map((key) => cache.fetch(key)))).toEqual(keys);
+});
+
+it.each([
+  [new Error('down'), 'down'],
+  [new Response(null, { status: 503 }), 'load was answered with HTTP status 503'],
+])('a load that returns a failure is not cached, and does not replace an expired value: %#', async (failure, message) => {
+  const load = (): unknown => failure;
+  const cache = new Cache<string, unknown>({ load, staleIfErrorMs: Infinity, onError() {} });
+  await expect(cache.fetch('new')).rejects.toThrow(message);
+  cache.set('expired', 'old', { ttlMs: -1 });
+  expect([await cache.fetch('expired'), [...cache.keys()]]).toEqual(['old', ['expired']]);
 });

@@ -145,8 +145,8 @@ describe('a cache', () => {
 });
 
 describe('a caller whose signal times out', () => {
-  async function timeOut(value: string | undefined, ageMs: number, options: object = { staleIfTimeout: true }) {
-    const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, onError() {}, ...options });
+  async function timeOut(value: string | undefined, ageMs: number) {
+    const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, onError() {} });
     await fill('a', value);
     clock.advance(ageMs);
     const caller = new AbortController();
@@ -154,10 +154,6 @@ describe('a caller whose signal times out', () => {
     caller.abort(new DOMException('late', 'TimeoutError'));
     return fetched;
   }
-
-  it("gets the signal's reason without `staleIfTimeout`", async () => {
-    await expect(timeOut('old', 20, {})).rejects.toThrow('late');
-  });
 
   it('gets the expired value only within `staleIfErrorMs`', async () => {
     expect(await timeOut('old', 109)).toBe('old');
@@ -169,8 +165,8 @@ describe('a caller whose signal times out', () => {
   });
 });
 
-it('a caller that cancels gets no expired value, even with `staleIfTimeout`', async () => {
-  const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, staleIfTimeout: true });
+it('a caller that cancels gets no expired value', async () => {
+  const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100 });
   await fill('a', 'old');
   clock.advance(20);
   const caller = new AbortController();

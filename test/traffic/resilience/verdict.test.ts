@@ -56,20 +56,16 @@ describe('default error classification', () => {
     ['a refused connection', systemError('ECONNREFUSED'), 'counts repeats-if-idempotent fallback'],
     ['local file descriptor exhaustion', systemError('EMFILE'), 'repeats-if-idempotent fallback'],
     ['an overloaded server', serverError('overloaded'), 'counts drop repeats fallback'],
-    ['a server-side rate limit', serverError('rate-limited'), 'counts repeats fallback'],
-    ['a custom RequestError', new RequestError('sold-out', 'no'), 'fallback'],
+    ['a server-side rate limit', serverError('rate-limited'), 'throttles repeats fallback'],
+    ['a custom RequestError', new RequestError('sold-out', 'no'), ''],
     [
       'a custom RequestError with an unknown outcome',
       new RequestError('half-done', 'no', { outcome: 'unknown' }),
       'counts repeats-if-idempotent fallback',
     ],
-    [
-      'status 404 from an HTTP client',
-      httpError({ response: { status: 404 } }),
-      'counts repeats-if-idempotent fallback',
-    ],
-    ['status 400', httpError({ statusCode: 400 }), 'fallback'],
-    ['status 429', httpError({ status: 429 }), 'counts repeats-if-idempotent fallback'],
+    ['status 404 from an HTTP client', httpError({ response: { status: 404 } }), ''],
+    ['status 400', httpError({ statusCode: 400 }), ''],
+    ['status 429', httpError({ status: 429 }), 'throttles repeats-if-idempotent fallback'],
     ['status 503', httpError({ response: { statusCode: 503 } }), 'counts drop repeats-if-idempotent fallback'],
     ['the exit status of a program', httpError({ status: 1 }), 'counts repeats-if-idempotent fallback'],
     ['a local rate limit', new RefusedError('rate-limited', 'no'), 'repeats refused'],
@@ -80,14 +76,17 @@ describe('default error classification', () => {
       serverError('sold-out', 'unknown'),
       'counts repeats-if-idempotent fallback',
     ],
-    ['a conflict', serverError('conflict'), 'counts repeats fallback'],
+    ['a conflict', serverError('conflict'), ''],
+    ['a missing item', serverError('not-found'), ''],
+    ["a third-party gRPC server's NOT_FOUND", serverError('not-found', 'unknown'), ''],
+    ['a stopped server', serverError('closed'), 'counts repeats fallback'],
     ['a follower', serverError('not-leader'), 'repeats fallback'],
     ['a lost proposal', serverError('proposal-lost', 'unknown'), 'repeats-if-idempotent fallback'],
-    ['an expired token', serverError('unauthenticated'), 'counts repeats fallback'],
+    ['an expired token', serverError('unauthenticated'), ''],
     [
       'invalid input with an unknown outcome',
       serverError('invalid-input', 'unknown'),
-      'counts repeats-if-idempotent fallback',
+      '',
     ],
     ['invalid input', serverError('invalid-input'), ''],
     ['a call that the server cannot read', serverError('malformed'), ''],
@@ -102,11 +101,14 @@ describe('default error classification', () => {
     expect(await reactions(wrapped(error))).toBe(expected);
   });
 
-  it('retries a wrapped `not-found` error only if the task is idempotent', async () => {
-    expect(await reactions(serverError('not-found'))).toBe('counts repeats fallback');
-    expect(await reactions(wrapped(serverError('not-found')))).toBe('counts repeats-if-idempotent fallback');
+  it('retries a wrapped `missing-table` error only if the task is idempotent', async () => {
+    expect(await reactions(serverError('missing-table'))).toBe('counts repeats fallback');
+    expect(await reactions(wrapped(serverError('missing-table')))).toBe('counts repeats-if-idempotent fallback');
   });
 });
+
+const REFUSALS = `already-exists change-rejected command-rejected conflict failed-precondition invalid-input not-found
+out-of-range permission-denied unauthenticated`.split(/\s/);
 
 it('the error classifiers agree with the ERRORS table for every code and outcome', () => {
   const errors = [...Object.keys(ERRORS), 'sold-out', 'toString', ''].flatMap((code) =>
@@ -120,7 +122,7 @@ it('the error classifiers agree with the ERRORS table for every code and outcome
     const isWrong = kind === 'wrong-call' && outcome === 'failed';
     const isCustom = own instanceof RequestError && outcome === 'failed' && !Object.hasOwn(ERRORS, own.code);
     const verdicts = [own.code, isSameEverywhere(error), isCallersMistake(error), isFinalError(error)];
-    expect(verdicts).toEqual([own.code, isWrong, isWrong || isCustom, duration === 'final']);
+    expect(verdicts).toEqual([own.code, isWrong, isWrong || isCustom || REFUSALS.includes(own.code), duration === 'final']);
     expect([own.code, isNotYet(error)]).toEqual([own.code, kind === 'not-yet']);
   }
 });
@@ -141,4 +143,34 @@ it("a ConcurrencyLimiter's drops and a Fallback's refusals agree with the error 
     expect([code, isDrop]).toEqual([code, grpc === 4 || (kind === 'busy' && grpc === 8)]);
     expect([code, fault === 'caller' && duration === 'temporary']).toEqual([code, false]);
   }
+});
+
+it('each policy treats a thrown status like a returned one', async () => {
+  async function effectsOf(task: () => unknown): Promise<unknown[]> {
+    const [breaker, throttle] = [new CircuitBreaker(), new AdaptiveThrottle()];
+    const retry = new Retry({ idempotent: true, backoffMs: 0 });
+    for (const policy of [breaker, throttle, retry]) await policy.run(task).catch(() => {});
+    return [breaker.status(), throttle.status(), retry.status()];
+  }
+  for (let status = 300; status < 600; status++) {
+    const response = new Response(null, { status });
+    const thrown = await effectsOf(() => Promise.reject(httpError({ response })));
+    expect([status, thrown]).toEqual([status, await effectsOf(() => response)]);
+  }
+});
+
+it.each([
+  ['not-found', 'closed'],
+  ['sold-out', 'closed'],
+  ['invalid-input', 'half-open'],
+  ['rate-limited', 'half-open'],
+  ['internal', 'open'],
+])('a probe that gets the code %s leaves the breaker %s', async (code, state) => {
+  const clock = new VirtualClock();
+  const breaker = new CircuitBreaker({ windowCalls: 1, clock });
+  for (const error of [new Error('down'), new RequestError(code, 'no', { outcome: 'failed' })]) {
+    clock.advance(5000);
+    await expect(breaker.run(() => Promise.reject(error))).rejects.toBe(error);
+  }
+  expect(breaker.status().state).toBe(state);
 });

@@ -2,7 +2,7 @@
  * The shared rate limits of an embedded app, as token buckets in replicated state. A bucket is stored as the time at
  * which it will be full again, so a full bucket needs no entry.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { sha256 } from '../../../base/core/system.ts';
 import type { Usage } from '../../../replication/state/capacity.ts';
@@ -175,10 +175,6 @@ export class EmbeddedRateLimiter extends SharedRateLimiter {
   /** @throws InvalidOptionError */
   constructor(calls: (signal: AbortSignal | undefined) => Calls<LimitsState>, options: SharedRateLimiterOptions) {
     checkOptionKeys('rateLimiter', options, SHARED_KEYS);
-    // Compatibility: members of release 1.0 would compute another count for a key in debt, and the replicas would
-    // diverge.
-    if (options.allowDebt === true)
-      throw new InvalidOptionError('allowDebt', true, 'left out in an embedded app; use Redis or a database for debt');
     super(options, (rule) => {
       const prefix = prefixOf(rule, options.name);
       return {
@@ -191,5 +187,11 @@ export class EmbeddedRateLimiter extends SharedRateLimiter {
           calls(signal).charge(await withStoredKeys(prefix, charges), capacity),
       };
     });
+  }
+
+  /** @throws QuorateError with code `not-supported` */
+  override charge(): Promise<void> {
+    const problem = 'the rate limiter of an embedded app does not support charge; use Redis or a database for debt';
+    return Promise.reject(new QuorateError('not-supported', problem));
   }
 }

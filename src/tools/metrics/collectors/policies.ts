@@ -65,7 +65,7 @@ export function cacheMetrics(cache: { status(): CacheStatus }): Collector<CacheS
       counter(
         'quorate_cache_stale_on_error_total',
         'Expired values returned in place of errors.',
-        ({ staleOnError = 0 }) => staleOnError,
+        ({ staleOnError }) => staleOnError,
       ),
       counter(
         'quorate_cache_evictions_total',

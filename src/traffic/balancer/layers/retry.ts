@@ -5,7 +5,13 @@ import { warnOnce } from '../../../base/core/report.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
-import { canRepeat, isSafeToRepeat, mayHaveBeenDone, type RepeatRules } from '../../resilience/calls/repeating.ts';
+import {
+  canRepeat,
+  checkRepeatRules,
+  isSafeToRepeat,
+  mayHaveBeenDone,
+  type RepeatRules,
+} from '../../resilience/calls/repeating.ts';
 import type { RetryBudget } from '../../resilience/retry-budget.ts';
 import type { Balancer } from '../balancer.ts';
 import type { HttpRequest } from '../keys/http-request.ts';
@@ -105,6 +111,7 @@ export async function retrying<Context, T>(
 ): Promise<T> {
   const [context, send, options = {}] = withContext(args) as [Context, Send<T>, RetryOptions?];
   checkOptionKeys('retrying', checkOptions('options', options), OPTION_KEYS);
+  checkRepeatRules(options);
   const { onRetry } = options;
   const random = checkFunction('random', options.random ?? systemRandom);
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });

@@ -23,14 +23,7 @@ import { MemberList } from '../../members/member-list.ts';
 import { isMemberSource, type Members } from '../../members/member-source.ts';
 import { PeerWaits } from '../../members/peer-waits.ts';
 import { Cache } from '../cache.ts';
-import {
-  CACHE_KEYS,
-  type CacheOptions,
-  type CacheStatus,
-  type FetchOptions,
-  type LoadContext,
-  type Loader,
-} from '../options.ts';
+import { CACHE_KEYS, type CacheOptions, type CacheStatus, type FetchOptions, type Loader } from '../options.ts';
 import { HotCache, type OwnerResponse } from './hot-cache.ts';
 import { Invalidator } from './invalidator.ts';
 
@@ -39,7 +32,12 @@ import { Invalidator } from './invalidator.ts';
  * because values are plain data, of which several members hold copies.
  */
 export interface FleetCacheOptions<Value>
-  extends Omit<CacheOptions<string, Value>, 'load' | 'onError' | 'onEvict'>, ReportOptions {
+  extends Omit<CacheOptions<string, Value>, 'load' | 'ttlMs' | 'onError' | 'onEvict'>, ReportOptions {
+  /**
+   * How long a value is fresh, in milliseconds: a number, or a function of value and key. It is required, because it
+   * limits how long a disconnected member serves a deleted value. Pass `Infinity` if values never change.
+   */
+  readonly ttlMs: number | ((value: Value, key: string) => number);
   /** Loads the value of a key. The value must be plain data that the transport can send, and may contain dates. */
   readonly load: Loader<string, Value>;
   /** Connects this member with the others. It stays open when the cache is closed. */
@@ -92,8 +90,12 @@ export interface FleetCacheStatus {
 
 /** How long a member may be unreachable before a process warning is emitted. */
 const RESTART_GRACE_MS = 10_000;
-/** A request to delete (`forget`) no keys. It serves as a ping, since members of all versions answer it. */
+/** A request to delete (`forget`) no keys. It serves as a ping, since it changes nothing. */
 const PING = { type: 'forget', keys: [] };
+/** How many requests may be open in each direction. Beyond that, a member loads other members' keys itself. */
+const MAX_REQUESTS = 100_000;
+/** How often a waiting delete checks whether a connection attempt has failed. */
+const POLL_MS = 50;
 
 /**
  * A cache that several processes share. Consistent hashing assigns each key to one owner. Other members ask the owner
@@ -154,6 +156,12 @@ export class FleetCache<Value> implements AsyncDisposable {
       if (this.#closed === undefined) this.#report(error); // after `close`, all requests fail
     };
     checkFunction('load', load, 'a function that loads the value of a key');
+    if ((options.ttlMs as unknown) === undefined)
+      throw new InvalidOptionError(
+        'ttlMs',
+        undefined,
+        'set, since it limits how long a member that missed a delete serves the old value',
+      );
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     const timeoutMs = checkNumber('ownerTimeoutMs', options.ownerTimeoutMs ?? 2000, { min: 1, integer: false });
@@ -161,7 +169,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#id = transport.id;
     this.#onError = onError;
     this.#clock = clock;
-    this.#waits = new PeerWaits(clock);
+    this.#waits = new PeerWaits(clock, POLL_MS);
     this.#ownerTimeoutMs = timeoutMs;
     this.#reportsAsWarning = !resolveOnError(options) && options.log === undefined;
     this.#options = { ...pickOptions(options, CACHE_KEYS), onError };
@@ -181,15 +189,19 @@ export class FleetCache<Value> implements AsyncDisposable {
     this.#requests = new ChannelRequests(channel, {
       clock,
       timeoutMs,
+      maxPending: MAX_REQUESTS,
+      maxServing: MAX_REQUESTS,
       onError,
       handler: (body, context) => this.#serve(body, context),
     });
+    this.#requests.onPeerUp.add(() => this.#waits.wake());
     this.#invalidator = new Invalidator({
       clock,
       random: options.random,
       onError,
       onSettled: () => this.#waits.wake(),
       sendDelete: (member, keys) => this.#requests.request(member, { type: 'forget', keys }),
+      connecting: (member) => this.#awaitConnection(transport, member),
     });
     const onChange = (peers: readonly NodeId[]): void => {
       this.#invalidator.setMembers(peers, this.#members.isKnown);
@@ -214,9 +226,10 @@ export class FleetCache<Value> implements AsyncDisposable {
    * The value of a key, from this member or the owner of the key; `undefined` when it does not exist.
    *
    * @throws the error of `load` if it fails on this member; QuorateError with code `load-failed` if it fails on the
-   * key's owner; the signal's reason if it aborts
+   * key's owner; the signal's reason if it aborts. In each case, `staleIfErrorMs` may allow an expired value instead
    */
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
+    checkKey(key);
     if (this.#hasLeft) this.#main.delete(key); // the deletes of other members no longer arrive
     const isLocal = this.#hasLeft || this.#ownerOf(key) === this.#id;
     return isLocal ? this.#main.fetch(key, options) : this.#hot.fetch(key, options);
@@ -228,20 +241,20 @@ export class FleetCache<Value> implements AsyncDisposable {
    * delete when it is listed again. Concurrent deletes share requests.
    *
    * A silent member delays a delete by `ownerTimeoutMs`, and later ones by 50 to 100 ms until it responds again.
-   * If `members` is a source, deletes wait up to `ownerTimeoutMs` for its list to be known.
+   * Deletes also wait up to `ownerTimeoutMs` for a connection that is being opened, and for the first list of a source.
    */
   async delete(key: string): Promise<void> {
-    await this.#invalidate([String(key)], () => this.#deleteEverywhere(key));
+    checkKey(key);
+    await this.#invalidate([key], () => this.#deleteEverywhere(key));
   }
 
   async #deleteEverywhere(key: string): Promise<void> {
     const owner = this.#ownerOf(key);
-    const stringKey = String(key); // members reject a whole request if one of its keys is a number
-    const keys = [stringKey];
+    const keys = [key];
     // Delete at the owner first. Otherwise another member could fetch the old value from it and cache it again.
     if (owner !== this.#id) await this.#invalidator.sendDelete(owner, keys);
     this.#deleteLocal(keys);
-    this.#invalidator.record(stringKey);
+    this.#invalidator.record(key);
     const others = this.#ring.nodes.filter((id) => id !== owner && id !== this.#id);
     await Promise.all(others.map((id) => this.#invalidator.sendDelete(id, keys)));
   }
@@ -285,6 +298,11 @@ export class FleetCache<Value> implements AsyncDisposable {
     const hasWaited = await this.#waits.untilOrTimeout(isKnown, () => {}, this.#ownerTimeoutMs);
     const problem = 'members has yielded no complete list yet, so deletes are delayed; check service discovery';
     if (hasWaited && !isKnown()) this.#onError(new QuorateError('unreachable', problem));
+  }
+
+  #awaitConnection(transport: Transport, member: NodeId): Promise<unknown> | undefined {
+    const hasEnded = (): boolean => !isConnecting(transport, member);
+    return hasEnded() ? undefined : this.#waits.untilOrTimeout(hasEnded, () => {}, this.#ownerTimeoutMs);
   }
 
   /** Returns the current size and the counters. */
@@ -332,11 +350,12 @@ export class FleetCache<Value> implements AsyncDisposable {
     return this.#ring.get(key) ?? this.#id;
   }
 
-  async #fetchFromOwner(key: string, { signal }: LoadContext): Promise<OwnerResponse<Value>> {
-    if (typeof key !== 'string') return this.#fetchLocal(key, signal);
+  async #fetchFromOwner(key: string, signal: AbortSignal, wantsExpired: boolean): Promise<OwnerResponse<Value>> {
     const owner = this.#ownerOf(key);
     try {
-      const response = await this.#request(owner, key, signal);
+      // Previous release: without `readsDates`, an owner of version 1.1.0 does not encode dates.
+      const body = { type: 'fetch', key, readsDates: true, ...(wantsExpired && { wantsExpired }) };
+      const response = await this.#request(owner, body, signal);
       this.#unreachableSince.delete(owner);
       return parseResponse(response) as OwnerResponse<Value>;
     } catch (error) {
@@ -351,9 +370,8 @@ export class FleetCache<Value> implements AsyncDisposable {
    * Requests a key from its owner. By default, a slow owner is pinged, and the wait continues while it responds, so
    * that a slow load is not mistaken for a dead owner.
    */
-  async #request(owner: NodeId, key: string, signal: AbortSignal): Promise<unknown> {
+  async #request(owner: NodeId, body: object, signal: AbortSignal): Promise<unknown> {
     const [requests, timeoutMs] = [this.#requests, this.#pingMs];
-    const body = { type: 'fetch', key, readsDates: true };
     if (timeoutMs === null) return requests.request(owner, body, { signal });
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     const requestAbort = new AbortController();
@@ -398,12 +416,14 @@ export class FleetCache<Value> implements AsyncDisposable {
     const request = parseRequest(body);
     this.#invalidator.markSeen(context.from);
     if (request.type === 'forget') return this.#deleteLocal(request.keys);
+    const expired = request.wantsExpired ? this.#expiredResponse(request.key) : undefined;
+    if (expired !== undefined) return this.#reply(context, packTypes(expired));
     const { signal } = context;
     const response = await this.#fetchLocal(request.key, signal).catch((error: unknown) => {
       if (!signal.aborted) this.#onError(error);
       throw new QuorateError('load-failed', `the key's owner, ${this.#id}, could not load it; see that member's log`);
     });
-    return this.#reply(context, request.readsDates ? packTypes(response) : response);
+    return this.#reply(context, packTypes(response));
   }
 
   /** Sends a response. @throws QuorateError with code `not-encodable` if the transport's codec rejects it */
@@ -419,6 +439,22 @@ export class FleetCache<Value> implements AsyncDisposable {
     }
   }
 
+  /** The key's expired value, if a fetch would wait for a load, and return that value if the load failed. */
+  #expiredResponse(key: string): OwnerResponse<Value> | undefined {
+    const { staleWhileRevalidateMs = 0, staleIfErrorMs = 0 } = this.#options;
+    const entry = this.#main.entryOf(key);
+    const staleMs = this.#clock.now() - (entry?.freshUntil ?? Infinity);
+    if (entry?.value === undefined || staleMs < staleWhileRevalidateMs || staleMs >= staleIfErrorMs) return undefined;
+    return { value: entry.value as Value, isExpired: true, ...this.#usablePeriod(-staleMs) };
+  }
+
+  /** The field that tells other members how long a value may stand in for a failed load. */
+  #usablePeriod(freshMs: number): Pick<OwnerResponse<Value>, 'usableMs'> {
+    const { staleIfErrorMs = 0 } = this.#options;
+    const usableMs = freshMs + staleIfErrorMs;
+    return staleIfErrorMs > 0 && Number.isFinite(usableMs) ? { usableMs } : {};
+  }
+
   /** Fetches a value from this member's main cache, with its remaining lifetime. */
   async #fetchLocal(key: string, signal: AbortSignal): Promise<OwnerResponse<Value>> {
     const { ttlMs, staleWhileRevalidateMs = 0, staleIfErrorMs = 0 } = this.#options;
@@ -427,24 +463,26 @@ export class FleetCache<Value> implements AsyncDisposable {
     const initialEntry = { ...this.#main.entryOf(key) };
     const value = await fetched;
     if (value === undefined) return {};
-    if (typeof ttlMs !== 'function') return { value };
     const entry = [this.#main.entryOf(key), initialEntry].find((item) => item?.value === value);
-    const remainingMs = (entry?.freshUntil ?? Infinity) + staleWhileRevalidateMs - this.#clock.now();
+    const freshMs = (entry?.freshUntil ?? Infinity) - this.#clock.now();
+    const response = { value, ...this.#usablePeriod(freshMs) };
+    if (typeof ttlMs !== 'function') return response;
+    const remainingMs = freshMs + staleWhileRevalidateMs;
     // If a stale value is served because its load failed, omit its lifetime so that the requester caches it. Otherwise
     // each fetch would reach the failing source.
     const isStaleAfterError = remainingMs <= 0 && staleIfErrorMs > 0;
-    return Number.isFinite(remainingMs) && !isStaleAfterError ? { value, leftMs: remainingMs } : { value };
+    return Number.isFinite(remainingMs) && !isStaleAfterError ? { ...response, leftMs: remainingMs } : response;
   }
 
   #deleteLocal(keys: readonly string[] | null): void {
     for (const cache of [this.#main, this.#hot.cache]) {
       if (keys === null) cache.clear();
-      else for (const key of keys.flatMap(keyVariantsOf)) cache.delete(key as string);
+      else for (const key of keys) cache.delete(key);
     }
   }
 }
 
-/** Validates fixed members. Compatibility: a `null` address follows the rule for a name in a list. */
+/** Validates fixed members. A `null` address follows the rule for a name in a list. */
 function readMembers(members: FixedMembers, transport: Transport): ListedMember[] {
   return listMembers('members', members).map(({ id, address }) =>
     address === undefined || address === null ? { id } : checkMember('members', { id, address }, transport),
@@ -452,17 +490,17 @@ function readMembers(members: FixedMembers, transport: Transport): ListedMember[
 }
 
 /**
- * A request between members. `fetch` asks for a key's value; `readsDates` says that the sender can decode dates encoded
- * by `packTypes`. `forget` deletes keys, or all keys if `keys` is `null`.
+ * A request between members. `fetch` asks for a key's value; with `wantsExpired`, an owner that has a usable expired
+ * value answers with that instead of loading. `forget` deletes keys, or all keys if `keys` is `null`.
  */
 type FleetRequest =
-  | { readonly type: 'fetch'; readonly key: string; readonly readsDates: boolean }
+  | { readonly type: 'fetch'; readonly key: string; readonly wantsExpired: boolean }
   | { readonly type: 'forget'; readonly keys: readonly string[] | null };
 
 /** Validates a request from another member. @throws MalformedError */
 function parseRequest(body: unknown): FleetRequest {
-  const { type, key, keys, readsDates } = Object(body) as Readonly<Record<string, unknown>>;
-  if (type === 'fetch' && typeof key === 'string') return { type, key, readsDates: readsDates === true };
+  const { type, key, keys, wantsExpired } = Object(body) as Readonly<Record<string, unknown>>;
+  if (type === 'fetch' && typeof key === 'string') return { type, key, wantsExpired: wantsExpired === true };
   if (type === 'forget' && (keys === null || (Array.isArray(keys) && keys.every((item) => typeof item === 'string'))))
     return { type, keys };
   throw new MalformedError('the message is not a FleetCache request; give the cache its own channelName');
@@ -471,14 +509,20 @@ function parseRequest(body: unknown): FleetRequest {
 /** Validates the response of a key's owner, and restores its dates and buffers. @throws MalformedError */
 function parseResponse(body: unknown): OwnerResponse<unknown> {
   unpackTypes(Object(body) as object);
-  const { value, leftMs: remainingMs } = Object(body) as OwnerResponse<unknown>;
+  const { value, leftMs, usableMs, isExpired } = Object(body) as OwnerResponse<unknown>;
+  const finite = (ms: number | undefined): number | undefined => (Number.isFinite(ms) ? ms : undefined);
   if (typeof body === 'object' && body !== null)
-    return Number.isFinite(remainingMs) ? { value, leftMs: remainingMs } : { value };
+    return { value, leftMs: finite(leftMs), usableMs: finite(usableMs), isExpired: isExpired === true };
   throw new MalformedError("the key's owner sent an invalid answer; give the cache its own channelName");
 }
 
-/** Returns a numeric key as both a string and a number, because applications use ids in both forms. */
-function keyVariantsOf(key: unknown): readonly unknown[] {
-  if (typeof key === 'number') return [key, String(key)];
-  return typeof key === 'string' && String(Number(key)) === key ? [key, Number(key)] : [key];
+/** Members exchange keys as strings, so a delete would miss a key of any other type. @throws InvalidOptionError */
+function checkKey(key: string): void {
+  if (typeof key !== 'string') throw new InvalidOptionError('key', key, 'a string');
+}
+
+/** Whether the transport dials a peer, and has not learned that it is down. */
+function isConnecting(transport: Transport, id: NodeId): boolean {
+  const peer = transport.status().peers.find((status) => status.id === id);
+  return typeof peer?.address === 'string' && !peer.connected && (peer.problem?.reason ?? 'no-answer') === 'no-answer';
 }

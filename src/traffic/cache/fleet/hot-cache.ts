@@ -5,21 +5,25 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { Cache, TTL_RANGE } from '../cache.ts';
-import type { CacheOptions, FetchOptions, LoadContext } from '../options.ts';
+import type { CacheOptions, FetchOptions } from '../options.ts';
 
 /** The response of a key's owner to a fetch. */
 export interface OwnerResponse<Value> {
   /** Missing if the key does not exist. */
   readonly value?: Value | undefined;
-  /**
-   * The remaining lifetime of a value that has its own TTL. Compatibility: version 0.2.0 neither sends nor reads this
-   * field.
-   */
+  /** The remaining lifetime of a value that has its own TTL. */
   readonly leftMs?: number | undefined;
+  /** How much longer the value may stand in for a failed load. Missing if it never expires, or without `staleIfErrorMs`. */
+  readonly usableMs?: number | undefined;
+  /** Set if the owner has sent its expired value instead of loading the key, because the request asked for that. */
+  readonly isExpired?: boolean;
 }
 
-interface CachedCopy<Value> extends OwnerResponse<Value> {
+interface CachedCopy<Value> {
   readonly value: Value;
+  readonly leftMs: number | undefined;
+  /** Until when the copy may stand in for a failed load. It is counted from the expiry of the owner's value. */
+  readonly usableUntil: number;
   /** The hard expiry time. After it, the copy is not served even during revalidation. */
   expiresAt: number;
 }
@@ -29,7 +33,7 @@ interface HotCacheOptions<Value> {
   readonly clock: Clock;
   readonly hotTtlMs: number | undefined;
   readonly ownerTimeoutMs: number;
-  readonly fetchFromOwner: (key: string, context: LoadContext) => Promise<OwnerResponse<Value>>;
+  readonly fetchFromOwner: (key: string, signal: AbortSignal, wantsExpired: boolean) => Promise<OwnerResponse<Value>>;
 }
 
 /** The hot cache's capacity, as a fraction of the main cache's and in addition to it. */
@@ -53,11 +57,19 @@ export class HotCache<Value> {
       sizeOf,
       loadTimeoutMs = 30_000,
       staleWhileRevalidateMs: graceMs = 0,
+      staleIfErrorMs = 0,
       ...rest
     } = mainOptions;
     const ttlMs = hotTtlMs === undefined ? (mainOptions.ttlMs ?? Infinity) : Infinity;
     const fixedTtlMs = typeof ttlMs === 'number' ? ttlMs : Infinity;
     const freshMs = Math.min(fixedTtlMs, checkNumber('hotTtlMs', hotTtlMs ?? 1000, { min: 0, integer: false }));
+    const copyOf = ({
+      value,
+      leftMs,
+      usableMs = staleIfErrorMs,
+    }: OwnerResponse<Value>): CachedCopy<Value> | undefined =>
+      value === undefined ? undefined : { value, leftMs, usableUntil: clock.now() + usableMs, expiresAt: Infinity };
+    const usableUntilOf = (copy: CachedCopy<Value> | undefined): number => copy?.usableUntil ?? -Infinity;
     this.#clock = clock;
     this.cache = new Cache<string, CachedCopy<Value>>({
       ...rest,
@@ -73,13 +85,18 @@ export class HotCache<Value> {
       notFoundTtlMs: freshMs,
       // Serve stale copies while revalidating, so that a hung owner blocks callers only once.
       staleWhileRevalidateMs: Math.min(ownerTimeoutMs, fixedTtlMs + graceMs - freshMs),
-      staleIfErrorMs: 0,
       loadTimeoutMs: ownerTimeoutMs + 2 * loadTimeoutMs, // the owner's load may fail late, and then this member loads
-      load: async (key, context) => {
-        const { value, leftMs } = await fetchFromOwner(key, context);
-        return value === undefined ? undefined : { value, leftMs, expiresAt: Infinity };
+      load: async (key, context, previous) => {
+        // The owner does not know when callers time out, so a member without a usable copy first gets the expired value.
+        const wantsExpired = staleIfErrorMs > 0 && usableUntilOf(previous) <= clock.now();
+        const response = await fetchFromOwner(key, context.signal, wantsExpired);
+        const copy = copyOf(response);
+        if (response.isExpired !== true) return copy;
+        if (copy !== undefined) this.cache.storeExpired(key, copy, context);
+        return copyOf(await fetchFromOwner(key, context.signal, false));
       },
     });
+    if (staleIfErrorMs > 0) this.cache.usableUntilOf = usableUntilOf;
   }
 
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {

@@ -21,6 +21,8 @@ interface InvalidatorOptions {
   readonly random: (() => number) | undefined;
   /** Asks a member to delete keys (`null` for all), and resolves when the member confirms. */
   readonly sendDelete: (member: NodeId, keys: readonly string[] | null) => Promise<unknown>;
+  /** If the transport is connecting to a member, returns a promise for the end of that attempt. */
+  readonly connecting?: (member: NodeId) => Promise<unknown> | undefined;
   readonly onError: (error: unknown) => void;
   /** Called when an attempt has ended. */
   readonly onSettled?: () => void;
@@ -118,11 +120,12 @@ export class Invalidator {
   }
 
   #createOutbox(id: NodeId): Outbox {
-    const { clock, random, sendDelete, onError, onSettled } = this.#options;
+    const { clock, random, sendDelete, connecting, onError, onSettled } = this.#options;
     const outbox = new Outbox({
       clock,
       random,
       request: (keys) => sendDelete(id, keys),
+      connecting: () => connecting?.(id),
       isUrgent: () => clock.now() >= this.#urgentAt,
       onIdle: () => onSettled?.(),
       onError: (error) => {

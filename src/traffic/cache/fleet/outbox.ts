@@ -34,6 +34,8 @@ interface OutboxOptions {
   readonly random: (() => number) | undefined;
   /** Asks the peer to delete keys, and resolves when the peer confirms. */
   readonly request: (keys: readonly string[] | null) => Promise<unknown>;
+  /** If the transport is connecting to the peer, returns a promise for the end of that attempt. */
+  readonly connecting?: () => Promise<unknown> | undefined;
   /** Whether time is running out, so that a clear replaces keys that need several requests. */
   readonly isUrgent: () => boolean;
   readonly onError: (error: unknown) => void;
@@ -137,8 +139,8 @@ export class Outbox {
   }
 
   /** Resolves with `null` when the peer confirms. */
-  async #request(keys: readonly string[] | null): Promise<Failure | null> {
-    const { clock, request } = this.#options;
+  async #request(keys: readonly string[] | null, mayWait = this.#failure === null): Promise<Failure | null> {
+    const { clock, request, connecting } = this.#options;
     try {
       // An answer that is too late for this attempt still shows that the peer is back.
       const answer = request(keys).then(() => this.markResponsive());
@@ -146,7 +148,9 @@ export class Outbox {
       return null;
     } catch (error) {
       if (isQuorateError(error, 'timeout')) this.#isUnresponsive = true;
-      return { error };
+      // A peer that is not connected yet may be up. Callers wait for its connection once in each outage.
+      const connection = mayWait && isQuorateError(error, 'unreachable') ? connecting?.() : undefined;
+      return connection?.then(() => this.#request(keys, false)) ?? { error };
     }
   }
 }

@@ -3,15 +3,15 @@ import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
+import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.ts';
 import {
-  CircuitBreaker,
-  type BreakerState,
-  type CircuitBreakerOptions,
-  type ExtendWindow,
-} from '../breaker/circuit-breaker.ts';
-import { ExtendedWindow } from '../breaker/outcome-window.ts';
-import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../calls/repeating.ts';
-import { discard, returnedFailureOf, tryClassify } from '../http-answers.ts';
+  canRepeat,
+  checkRepeatRules,
+  isWorthRepeating,
+  mayHaveBeenDone,
+  type RepeatRules,
+} from '../calls/repeating.ts';
+import { classifyResult, discard, returnedFailureOf } from '../http-answers.ts';
 import type { CallOptions } from '../policy.ts';
 import { breakerVerdictOf, isFinalError, isNotYet, type Verdict } from '../verdict.ts';
 
@@ -35,8 +35,7 @@ export interface FailoverOptions extends RepeatRules {
   readonly failback?: 'automatic' | 'manual';
   /**
    * The options of each target's circuit breaker, which decides when the target counts as down and when it is tried
-   * again. Unless you set `windowMs` or `windowCalls`, a target with rare calls is judged by its last 20 calls (or
-   * `minCalls`, if that is more), as long as another target is up.
+   * again.
    *
    * @defaultValue the defaults of `CircuitBreaker`, except that errors of the kind `not-yet` count
    */
@@ -59,7 +58,7 @@ export interface FailoverStatus {
  * `setAvailable(target, true)` resets the target's breaker. Call it when the target's health changes, not after every
  * check.
  *
- * Each target has a circuit breaker (the `breaker` option), which also opens when calls are rare. Errors of the kind
+ * Each target has a circuit breaker (the `breaker` option). Errors of the kind
  * `not-yet` open it too, so that calls go straight to a leader. A target that last answered with such an error is still
  * asked when no other target is left, so a new leader is found at once.
  */
@@ -87,9 +86,9 @@ export class Failover {
     if (onSwitch !== undefined) checkFunction('onSwitch', onSwitch);
     this.#isStandby = mode === 'standby';
     this.#options = options;
-    const extend: ExtendWindow = (window, minCalls) =>
-      new ExtendedWindow(window, minCalls, () => this.#hasSpareTarget());
-    this.#breakers = this.#targets.map(() => new CircuitBreaker(options.breaker, extend, judgeTarget));
+    checkRepeatRules(options);
+    const { judge = judgeTarget, ...breaker } = checkOptions('breaker', options.breaker ?? {});
+    this.#breakers = this.#targets.map(() => new CircuitBreaker({ ...breaker, judge }));
   }
 
   /**
@@ -116,16 +115,12 @@ export class Failover {
           attempt.hasStarted = true;
           return task(this.#targets[index]!, signal);
         };
+        let result: T;
         try {
           if (isLastResort && breaker.status().forced) continue;
-          const result = await (isLastResort ? call(checkSignal(options.signal)) : breaker.run(call, options));
-          const failure = returnedFailureOf(result);
+          result = await (isLastResort ? call(checkSignal(options.signal)) : breaker.run(call, options));
           this.#isFollower[index] = false;
-          if (isLastResort && failure === undefined && !breaker.status().forced) breaker.force(null);
-          if (failure === undefined || tryClassify(() => this.#shouldFailOver(failure)) !== true) return result;
-          discard(response);
-          response = result;
-          mayBeDone ||= mayHaveBeenDone(failure, this.#options);
+          if (isLastResort && returnedFailureOf(result) === undefined && !breaker.status().forced) breaker.force(null);
         } catch (error) {
           if (attempt.hasStarted) this.#isFollower[index] = this.#staysFollower(index, error, options.signal);
           else if (this.#isFollower[index]) order.push(index);
@@ -135,9 +130,15 @@ export class Failover {
           // `circuit-open` and the refusal of a known follower say less than an earlier error.
           if (lastFailure === undefined || (attempt.hasStarted && !(isLastResort && isNotYet(error))))
             lastFailure = { error };
+          continue;
         } finally {
           if (this.#isStandby) this.#selectTarget();
         }
+        const failure = returnedFailureOf(result);
+        if (failure === undefined || !classifyResult(result, () => this.#shouldFailOver(failure))) return result;
+        discard(response);
+        response = result;
+        mayBeDone ||= mayHaveBeenDone(failure, this.#options);
       }
       if (response === undefined) throw afterEffects(mayBeDone, lastFailure!.error);
       const lastResponse = response;
@@ -177,21 +178,10 @@ export class Failover {
     return { active, targets: Object.fromEntries(this.#targets.map((target, i) => [target, states[i]!])) };
   }
 
-  /** Whether at least two targets are usable, so that calls have somewhere to go if one circuit opens. */
-  #hasSpareTarget(): boolean {
-    // With manual failback and non-idempotent calls, no other target is probed until the current target is down, so a
-    // recovered target's circuit stays open. In that case, count a target as usable once its probe is due.
-    const countsDueProbes = this.#options.failback === 'manual' && this.#options.idempotent !== true;
-    const usable = this.#breakers
-      .map((breaker) => breaker.status())
-      .filter(({ state, retryAfterMs }) => (countsDueProbes ? retryAfterMs === 0 : state === 'closed'));
-    return usable.length > 1;
-  }
-
   /** Whether a target is a last resort after this error. A follower remains one until it shows that it is down. */
   #staysFollower(index: number, error: unknown, signal: AbortSignal | undefined): boolean {
     if (isNotYet(error)) return true;
-    return this.#isFollower[index] === true && (isFinalError(error) || breakerVerdictOf(error, signal) === 'ignored');
+    return this.#isFollower[index] === true && (isFinalError(error) || breakerVerdictOf(error, signal) !== 'failed');
   }
 
   /** Whether a failed call may be retried on the next target. */
@@ -239,6 +229,6 @@ export class Failover {
 }
 
 /** The default `judge` of the targets' breakers. */
-function judgeTarget(error: unknown, signal: AbortSignal | undefined): Verdict {
+function judgeTarget(error: unknown, signal: AbortSignal | undefined): Verdict | 'succeeded' {
   return isNotYet(error) ? 'failed' : breakerVerdictOf(error, signal);
 }

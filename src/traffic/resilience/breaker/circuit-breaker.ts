@@ -5,10 +5,10 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo 
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { checkClock, systemRandom } from '../../../base/core/system.ts';
 import { exponentialMs } from '../../../base/waiting/index.ts';
-import { returnedFailureOf, tryClassify } from '../http-answers.ts';
+import { classifyResult, returnedFailureOf } from '../http-answers.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { breakerVerdictOf, type Verdict } from '../verdict.ts';
-import { CountWindow, TimeWindow, type OutcomeWindow } from './outcome-window.ts';
+import { CountWindow, ExtendedWindow, TimeWindow, type OutcomeWindow } from './outcome-window.ts';
 
 /**
  * The state of a circuit breaker. `closed`: calls pass. `open`: calls are refused. `half-open`: a few calls pass as
@@ -20,11 +20,16 @@ export type BreakerState = 'closed' | 'open' | 'half-open';
 export interface CircuitBreakerOptions {
   /** The circuit opens when this fraction of the calls in the window has failed. @defaultValue 0.5 */
   readonly failureRate?: number;
-  /** The length of the window in which calls are counted, in milliseconds. @defaultValue 10000, as Hystrix does */
+  /**
+   * The length of the window in which calls are counted, in milliseconds. If you set it, older calls never count.
+   *
+   * @defaultValue 10000, as Hystrix does. While that window has fewer than `minCalls` calls, the last 20 calls count
+   * (or `minCalls`, if that is more), however old they are
+   */
   readonly windowMs?: number;
   /**
    * The number of most recent calls from which the failure rate is computed, however old they are. It is an alternative
-   * to `windowMs`. Use it when calls are rare.
+   * to `windowMs`.
    */
   readonly windowCalls?: number;
   /**
@@ -50,7 +55,7 @@ export interface CircuitBreakerOptions {
   readonly probes?: number;
   /**
    * The timeout for a probe call in the half-open state, in milliseconds. A probe that hangs for longer counts as
-   * failed. If you leave this option out, a probe that succeeds after the timeout still closes the circuit.
+   * failed. If it succeeds later, it still closes the circuit, unless it has exceeded `slowCallMs`.
    *
    * @defaultValue 10000, or `slowCallMs` if that is more
    */
@@ -58,14 +63,15 @@ export interface CircuitBreakerOptions {
   /** A call that takes longer than this many milliseconds counts as failed, even if it succeeds. @defaultValue none */
   readonly slowCallMs?: number;
   /**
-   * Classifies an error as `failed`, or as `ignored` if it says nothing about the service's health. If the task returns
-   * a `Response` with status 408, 429 or 5xx, this function gets an error with `status` and `response`.
+   * Classifies an error as `failed`, as `succeeded` if it is a healthy service's answer, or as `ignored` if it says
+   * nothing about the service's health. If the task returns a `Response` with status 408, 429 or 5xx, this function
+   * gets an error with `status` and `response`.
    *
-   * @defaultValue a function that returns `ignored` if the caller aborted, for a refusal by an inner policy, a refused
-   * input, a code that an RPC handler defines, the error kind `not-yet` (such as `not-leader`), and a
-   * returned 429; otherwise `failed`
+   * @defaultValue a function that returns `succeeded` for a refusal such as status 404, `not-found` or a code that an
+   * RPC handler defines. It returns `ignored` if the caller aborted, for an invalid call, a refusal by an inner policy,
+   * a rate limit (status 429 or `rate-limited`) and the error kind `not-yet` (such as `not-leader`); otherwise `failed`
    */
-  readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict;
+  readonly judge?: (error: unknown, signal: AbortSignal | undefined) => Verdict | 'succeeded';
   /** Called after each change of the circuit's state. */
   readonly onStateChange?: (state: BreakerState) => void;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
@@ -77,27 +83,20 @@ export interface CircuitBreakerOptions {
 export type BreakerSettings = Required<
   Omit<CircuitBreakerOptions, 'windowMs' | 'windowCalls' | 'clock' | 'onStateChange'>
 > &
-  Pick<CircuitBreakerOptions, 'onStateChange'> & { readonly window: OutcomeWindow; readonly countsLateProbes: boolean };
+  Pick<CircuitBreakerOptions, 'onStateChange'> & { readonly window: OutcomeWindow };
 
-/** Wraps a breaker's default time window. `Failover` uses this to include older calls when traffic is low. */
-export type ExtendWindow = (window: TimeWindow, minCalls: number) => OutcomeWindow;
-
-function createWindow(options: CircuitBreakerOptions, minCalls: number, extend?: ExtendWindow): OutcomeWindow {
+function createWindow(options: CircuitBreakerOptions, minCalls: number): OutcomeWindow {
   const { windowMs, windowCalls } = options;
   if (windowCalls !== undefined) return new CountWindow(windowCalls);
   const window = new TimeWindow(checkNumber('windowMs', windowMs ?? 10_000, { min: 1, integer: false }));
-  return extend && windowMs === undefined ? extend(window, minCalls) : window;
+  return windowMs === undefined ? new ExtendedWindow(window, minCalls) : window;
 }
 
 const OPTION_KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs probes probeTimeoutMs slowCallMs judge
   onStateChange random clock`;
 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
-function checkBreaker(
-  options: CircuitBreakerOptions,
-  extend?: ExtendWindow,
-  judge = breakerVerdictOf,
-): BreakerSettings {
+function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
   checkOptions('options', options);
   checkOptionKeys('CircuitBreaker', options, OPTION_KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
@@ -113,7 +112,7 @@ function checkBreaker(
   const minCalls = checkNumber('minCalls', options.minCalls ?? Math.min(20, maxCalls), { min: 1, max: maxCalls });
   return {
     failureRate,
-    window: createWindow(options, minCalls, extend),
+    window: createWindow(options, minCalls),
     minCalls,
     openMs,
     maxOpenMs: checkNumber('maxOpenMs', options.maxOpenMs ?? Math.max(openMs, 60_000), { min: openMs, integer: false }),
@@ -123,9 +122,8 @@ function checkBreaker(
       options.probeTimeoutMs ?? Math.max(10_000, slowCallMs ?? 0),
       positive,
     ),
-    countsLateProbes: options.probeTimeoutMs === undefined,
     slowCallMs: slowCallMs ?? Infinity,
-    judge: checkFunction('judge', options.judge ?? judge),
+    judge: checkFunction('judge', options.judge ?? breakerVerdictOf),
     random: options.random ?? systemRandom,
     ...(onStateChange !== undefined && { onStateChange: checkFunction('onStateChange', onStateChange) }),
   };
@@ -203,11 +201,8 @@ export class CircuitBreaker implements Policy {
   #sharedHandlers: ResultHandlers | undefined;
 
   /** @throws InvalidOptionError */
-  constructor(options?: CircuitBreakerOptions);
-  /** @internal */
-  constructor(options: CircuitBreakerOptions | undefined, extend: ExtendWindow, defaultJudge: typeof breakerVerdictOf);
-  constructor(options: CircuitBreakerOptions = {}, extend?: ExtendWindow, defaultJudge?: typeof breakerVerdictOf) {
-    this.#settings = checkBreaker(options, extend, defaultJudge);
+  constructor(options: CircuitBreakerOptions = {}) {
+    this.#settings = checkBreaker(options);
     this.#clock = checkClock(options.clock);
   }
 
@@ -281,24 +276,26 @@ export class CircuitBreaker implements Policy {
     const { slowCallMs, judge } = this.#settings;
     // Skip the clock if there is no slow-call limit, because reading it is the main cost of a call.
     const slowAt = slowCallMs === Infinity ? Infinity : this.#clock.now() + slowCallMs;
-    const recordError = (error: unknown): void => {
-      let verdict: Verdict = 'ignored';
+    const record = (error: unknown, isReturned: boolean): void => {
+      let verdict: Verdict | 'succeeded' = 'ignored';
       try {
         verdict = judge(error, signal);
       } finally {
-        this.leave(pass, verdict);
+        const now = this.#clock.now();
+        const isAnswer = isReturned || verdict === 'succeeded';
+        this.leave(pass, isAnswer && now > slowAt ? 'failed' : verdict, now);
       }
     };
     return {
       succeeded: (value) => {
         const now = this.#clock.now();
         const failure = returnedFailureOf(value);
-        const verdict = failure && tryClassify(() => judge(failure, signal));
-        this.leave(pass, now > slowAt ? 'failed' : (verdict ?? 'succeeded'), now);
+        if (failure === undefined) this.leave(pass, now > slowAt ? 'failed' : 'succeeded', now);
+        else classifyResult(value, () => record(failure, true));
         return value;
       },
       failed: (error) => {
-        recordError(error);
+        record(error, false);
         throw error;
       },
     };
@@ -350,7 +347,7 @@ export class CircuitBreaker implements Policy {
   }
 
   #timeOutProbes(now: number): void {
-    if (this.#settings.countsLateProbes) this.#lateProbes ??= { firstGeneration: this.#generation, netSuccesses: 0 };
+    this.#lateProbes ??= { firstGeneration: this.#generation, netSuccesses: 0 };
     this.#open(now);
   }
 

@@ -90,24 +90,22 @@ export class TimeWindow {
 }
 
 /**
- * A window for low traffic. It normally reports the time window's counts. After a failure, if the time window has fewer
- * than `minCalls` calls and `mayExtend` returns true, it reports a fixed number of the latest calls, however old.
+ * A window for any rate of calls. It normally reports the time window's counts. After a failure, if the time window has
+ * fewer than `minCalls` calls, it reports a fixed number of the latest calls, however old.
  */
 export class ExtendedWindow {
   readonly #byTime: TimeWindow;
   readonly #byCount: CountWindow;
   readonly #minCalls: number;
   readonly #size: number;
-  readonly #mayExtend: () => boolean;
   #current: OutcomeWindow;
 
-  constructor(byTime: TimeWindow, minCalls: number, mayExtend: () => boolean) {
+  constructor(byTime: TimeWindow, minCalls: number) {
     this.#current = this.#byTime = byTime;
     this.#minCalls = minCalls;
     // Require at least 20 calls, so that a few failures that are hours apart do not open the circuit.
     this.#size = Math.max(20, minCalls);
     this.#byCount = new CountWindow(this.#size);
-    this.#mayExtend = mayExtend;
   }
 
   get calls(): number {
@@ -123,7 +121,7 @@ export class ExtendedWindow {
     this.#byCount.add(failed);
     const isSparse = this.#byTime.calls < this.#minCalls && this.#byCount.calls === this.#size;
     // Old failures must not open the circuit of a target that has just succeeded.
-    this.#current = failed && isSparse && this.#mayExtend() ? this.#byCount : this.#byTime;
+    this.#current = failed && isSparse ? this.#byCount : this.#byTime;
   }
 
   dropExpired(now: number): void {

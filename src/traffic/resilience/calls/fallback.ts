@@ -2,7 +2,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { afterUserCode, hadNoEffect, isDefiniteRefusal } from '../../../base/core/outcome.ts';
 import { ignoreRejection, isPromise } from '../../../base/core/callback-results.ts';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
-import { isOwnLimit, isSameEverywhere, quorateCauseOf } from '../verdict.ts';
+import { isCallersMistake, isOwnLimit, quorateCauseOf } from '../verdict.ts';
 
 /** Computes the result to return in place of an error. */
 export type FallbackTask<T> = (error: unknown, signal: AbortSignal | undefined) => T | Promise<T>;
@@ -22,7 +22,8 @@ export interface FallbackOptions<T> {
   /**
    * Whether to use the fallback for this error.
    *
-   * @defaultValue a function that returns true unless the error means that the call itself is invalid
+   * @defaultValue a function that returns true unless the call is invalid, or a healthy server has refused it, as
+   * with status 403, `not-found` or a code that an RPC handler defines
    */
   readonly applies?: (error: unknown) => boolean;
   /**
@@ -57,7 +58,7 @@ export class Fallback<Result> implements Policy {
     checkOptionKeys('Fallback', options, 'use useWhenRefused applies maxConcurrent');
     this.#use = checkFunction('use', use);
     this.#useWhenRefused = checkFunction('useWhenRefused', useWhenRefused);
-    this.#applies = checkFunction('applies', options.applies ?? ((error) => !isSameEverywhere(error)));
+    this.#applies = checkFunction('applies', options.applies ?? ((error) => !isCallersMistake(error)));
     this.#maxConcurrent =
       maxConcurrent === undefined ? Infinity : checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
   }

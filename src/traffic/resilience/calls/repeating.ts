@@ -2,12 +2,10 @@
  * The rules for deciding whether a failed request may be retried: it must be safe to send again, and a retry must have
  * a chance of succeeding.
  */
-import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
+import { checkFunction } from '../../../base/core/options.ts';
 import { hadNoEffect, saysFailed } from '../../../base/core/outcome.ts';
-import { checkClock, systemRandom } from '../../../base/core/system.ts';
-import { checkSignal, sleep } from '../../../base/waiting/index.ts';
 import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere } from '../verdict.ts';
 
 /** The options that decide whether a request may be sent again. */
@@ -54,33 +52,12 @@ export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
   return !isFinal || wasNotDone(rules, error);
 }
 
-/**
- * Calls the user's `wasNotDone` option. If it is not a function, returns false, so that a TypeError does not hide the
- * request's own error.
- */
+/** Validates the rules, and returns them. @throws InvalidOptionError */
+export function checkRepeatRules(rules: RepeatRules): RepeatRules {
+  if (rules.wasNotDone !== undefined) checkFunction('wasNotDone', rules.wasNotDone);
+  return rules;
+}
+
 function wasNotDone(rules: RepeatRules, error: unknown): boolean {
-  return typeof rules.wasNotDone === 'function' && ignoreRejection(rules.wasNotDone(error)) === true;
-}
-
-/** Options of {@link backOff}. */
-export interface BackOffOptions {
-  /** A signal that ends the wait when it aborts. */
-  readonly signal?: AbortSignal | undefined;
-  /** Returns a random number in [0, 1). @defaultValue `Math.random` */
-  readonly random?: () => number;
-  /** @defaultValue `systemClock` */
-  readonly clock?: Clock;
-}
-
-/**
- * Waits for a random fraction of the given time, so that clients that failed together do not retry together.
- *
- * @param leastMs - a fixed time that is added to the random wait, in milliseconds
- * @throws the signal's reason if the signal aborts
- * @deprecated use `Retry`, whose backoff is exponential and never close to 0
- */
-export async function backOff(ms: number, options: BackOffOptions, leastMs = 0): Promise<void> {
-  const { signal, random = systemRandom } = options;
-  checkSignal(signal);
-  if (ms !== 0 || leastMs !== 0) await sleep(checkClock(options.clock), leastMs + ms * random(), signal);
+  return ignoreRejection(rules.wasNotDone?.(error)) === true;
 }

@@ -1,34 +1,32 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { checkAtLeast, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { causesOf } from '../../../base/core/reason.ts';
-import { warnOnce } from '../../../base/core/report.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
-import { hasBrand, isQuorateError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
 import { checkClock, systemRandom } from '../../../base/core/system.ts';
 import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.ts';
-import { requestedWaitOf, discard, returnedFailureOf, ReturnedFailure, tryClassify } from '../http-answers.ts';
+import { classifyResult, discard, requestedWaitOf, returnedFailureOf } from '../http-answers.ts';
 import { signalOf, type CallOptions, type Policy, type Task, type RefusedError } from '../policy.ts';
-import { RetryBudget } from '../retry-budget.ts';
-import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.ts';
+import type { RetryBudget } from '../retry-budget.ts';
+import { canRepeat, checkRepeatRules, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.ts';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {
-  /** The maximum number of attempts, including the first. Even with `Infinity`, the budget applies. @defaultValue 3 */
+  /** The maximum number of attempts, including the first. It may be `Infinity`. @defaultValue 3 */
   readonly maxAttempts?: number;
   /**
-   * Limits the retries of all calls together.
+   * Limits the retries of all calls together, which prevents a retry storm.
    *
-   * @defaultValue `new RetryBudget()`, which allows 1 retry for every 5 calls, plus 10 retries per second
+   * @defaultValue none: each call gets `maxAttempts` attempts
    */
   readonly budget?: RetryBudget;
   /**
    * Returns false for errors that a retry cannot fix. If the task returns a `Response` with status 408, 429 or 5xx,
    * this function gets an error with `status` and `response`.
    *
-   * @defaultValue a function that returns false for a refused input, such as `invalid-input` or status 400, and for
-   * error codes that an RPC handler defines
+   * @defaultValue a function that returns false if the call is invalid, or a healthy server has refused it, as with
+   * status 404, `not-found` or a code that an RPC handler defines
    */
   readonly isRetryable?: (error: unknown) => boolean;
   /**
@@ -39,18 +37,17 @@ export interface RetryOptions extends RepeatRules {
    */
   readonly backoffMs?: number;
   /**
-   * The maximum backoff between attempts, in milliseconds. If an inner policy or a returned `Response` asks for a
-   * longer wait, the call ends at once. If any other error does, the next attempt comes after this time.
+   * The maximum backoff between attempts, in milliseconds. If an error or a `Response` asks for a longer wait, as
+   * with `Retry-After`, the call ends at once.
    *
    * @defaultValue 2000, or `backoffMs` if that is more
    */
   readonly maxBackoffMs?: number;
-  // Compatibility: declared as a method both here and in `retrying`, so that the two option types stay assignable.
   /**
    * Called before each backoff, with the error, the number of the failed attempt (from 1) and the time to wait. It is
    * not awaited, and must not throw: refresh tokens in the task, and stop retries with `isRetryable`.
    */
-  onRetry?(this: void, error: unknown, attempt: number, delayMs: number): void;
+  readonly onRetry?: (error: unknown, attempt: number, delayMs: number) => void;
   /** Returns a random number in [0, 1). @defaultValue `Math.random` */
   readonly random?: () => number;
   /** @defaultValue `systemClock` */
@@ -58,36 +55,37 @@ export interface RetryOptions extends RepeatRules {
 }
 
 const OPTION_KEYS = 'idempotent wasNotDone maxAttempts budget isRetryable backoffMs maxBackoffMs onRetry random clock';
-const EARLY_RETRY_WARNING = 'Retry waits less than the server asks; raise maxBackoffMs or set isRetryable';
+/** Retries without a backoff yield to the event loop this often, so that timeouts and aborts can end them. */
+const YIELD_EVERY = 100;
 
 /** What {@link Retry.status} returns. */
 export interface RetryStatus {
   readonly retries: number;
-  /** How many retries the budget has refused. Each ended its call early. `Retry` always sets it. */
-  readonly refused?: number;
-  /** How many retries the budget allows now. */
+  /** How many retries the budget has refused. Each ended its call early. */
+  readonly refused: number;
+  /** How many retries the budget allows now; `Infinity` without a budget. */
   readonly budget: number;
 }
 
 /**
- * Retries a failed task with exponential backoff and jitter, if that is safe and the budget allows it. To send each
+ * Retries a failed task with exponential backoff and jitter, if that is safe. To send each
  * attempt to another server, use `retrying` from `quorate/balancer/layers`. Retry in one place only: if three nested
  * layers each make three attempts, one call becomes 27.
  *
- * A returned `Response` is a failure with status 408, 429, or 5xx other than 501 and 505. `Retry` cancels its body, and
- * waits for its `Retry-After`. A thrown error, as from axios, got or ky, is a failure with any status except 400, 413,
- * 414, 415 and 422. `invalid-option` and `not-encodable` are never retried, whatever `isRetryable` returns.
+ * It retries the statuses 408, 429, and 5xx other than 501 and 505, whether the task returns the `Response` or throws,
+ * as axios, got and ky do. It cancels the body of a response that it replaces, and follows `Retry-After` up to
+ * `maxBackoffMs`.
+ *
+ * It does not retry an RPC handler's refusal, such as `not-found` or `sold-out`. `invalid-option` and `not-encodable`
+ * are never retried, whatever `isRetryable` returns.
  *
  * While a breaker inside it runs its probe, it retries after `maxBackoffMs` at the latest.
- *
- * It follows `Retry-After` up to `maxBackoffMs`, and does not retry an RPC handler's own error code, such as
- * `sold-out`.
  */
 export class Retry implements Policy {
   readonly kind = 'retry';
   readonly #rules: RepeatRules;
   readonly #maxAttempts: number;
-  readonly #budget: RetryBudget;
+  readonly #budget: RetryBudget | undefined;
   readonly #isRetryable: (error: unknown) => boolean;
   readonly #backOff: BackOff;
   readonly #random: () => number;
@@ -98,13 +96,15 @@ export class Retry implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: RetryOptions = {}) {
-    this.#rules = checkOptions('options', options);
+    this.#rules = checkRepeatRules(checkOptions('options', options));
     checkOptionKeys('Retry', options, OPTION_KEYS);
     this.#clock = checkClock(options.clock);
     const maxAttempts = (this.#maxAttempts = options.maxAttempts ?? 3);
     if (maxAttempts !== Infinity) checkNumber('maxAttempts', maxAttempts, { min: 1 });
     this.#onRetry = options.onRetry;
-    this.#budget = options.budget ?? new RetryBudget({ now: () => this.#clock.now() });
+    this.#budget = options.budget;
+    if (this.#budget !== undefined && typeof (this.#budget as Partial<RetryBudget> | null)?.withdraw !== 'function')
+      throw new InvalidOptionError('budget', this.#budget, 'a RetryBudget');
     this.#isRetryable = checkFunction(
       'isRetryable',
       options.isRetryable ?? ((error) => isWorthRepeating(error, options)),
@@ -124,32 +124,33 @@ export class Retry implements Policy {
    */
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
-    this.#budget.deposit();
+    this.#budget?.deposit();
     for (let attempt = 1, mayBeDone = false; ; attempt++) {
       let ms: number | undefined;
       let failure: unknown;
+      let result: T | undefined;
       try {
-        const result = await task(signal);
+        result = await task(signal);
         failure = returnedFailureOf(result);
-        ms = failure ? tryClassify(() => this.#nextDelay(failure, attempt, signal)) : undefined;
-        if (ms === undefined) {
-          recordLastError(signal);
-          return result;
-        }
-        discard(result);
       } catch (error) {
         signal?.throwIfAborted();
         ms = this.#nextDelay((failure = error), attempt, signal);
         if (ms === undefined) throw afterEffects(mayBeDone, error);
       }
+      if (failure !== undefined) ms ??= classifyResult(result, () => this.#nextDelay(failure, attempt, signal));
+      if (ms === undefined) {
+        recordLastError(signal);
+        return result as T;
+      }
+      discard(result);
       mayBeDone ||= mayHaveBeenDone(failure, this.#rules);
-      if (ms > 0) await sleep(this.#clock, ms, signal);
+      if (ms > 0 || attempt % YIELD_EVERY === 0) await sleep(this.#clock, ms, signal);
     }
   }
 
   /** Returns how many retries were made and refused so far, and the remaining budget. */
   status(): RetryStatus {
-    return { retries: this.#retries, refused: this.#refused, budget: this.#budget.balance };
+    return { retries: this.#retries, refused: this.#refused, budget: this.#budget?.balance ?? Infinity };
   }
 
   /** Counts a retry and returns its backoff. Returns undefined if the call should not be retried. */
@@ -157,31 +158,18 @@ export class Retry implements Policy {
     const requestedMs = requestedWaitOf(error, this.#clock);
     const isTooLong = requestedMs > this.#backOff.maxBackoffMs;
     const isEarly = isTooLong && !(error as RefusedError).mayEndSooner;
-    if (signal?.aborted || attempt >= this.#maxAttempts || (isEarly && mustHonorDelay(error))) return undefined;
+    if (signal?.aborted || attempt >= this.#maxAttempts || isEarly) return undefined;
     if (!canRepeat(error, this.#rules) || !ignoreRejection(this.#isRetryable(error))) return undefined;
-    if (!this.#budget.withdraw()) {
+    if (this.#budget?.withdraw() === false) {
       this.#refused++;
       return undefined;
     }
     recordLastError(signal, error);
     this.#retries++;
-    if (isEarly) warnOnce(EARLY_RETRY_WARNING, 'invalid-option', () => EARLY_RETRY_WARNING);
     const delayMs = isTooLong
       ? this.#backOff.maxBackoffMs
       : requestedMs + backOffMs(this.#backOff, attempt, this.#random);
     callListeners(() => this.#onRetry?.(error, attempt, delayMs));
     return delayMs;
   }
-}
-
-/**
- * Whether the error's retry delay must be honored even above `maxBackoffMs`, so that `Retry` gives up instead of
- * retrying early. That applies to a local policy, which would reject the early attempt, and to a returned `Response`,
- * which the caller can handle itself.
- */
-function mustHonorDelay(error: unknown): boolean {
-  return (
-    error instanceof ReturnedFailure ||
-    causesOf(error).some((cause) => isQuorateError(cause) && hasBrand(cause, 'RefusedError'))
-  );
 }

@@ -71,12 +71,7 @@ export class TimeLimit implements Policy {
    * @throws the signal's reason if the signal aborts
    * @throws any error that the task throws
    */
-  async run<T>(
-    // Compatibility: `& object` loosens TypeScript's check of this parameter, so that subclasses that declare it as
-    // `Task` still compile.
-    task: ((signal: AbortSignal) => T | Promise<T>) & object,
-    options?: CallOptions,
-  ): Promise<T> {
+  async run<T>(task: (signal: AbortSignal) => T | Promise<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
     const controller = new AbortController();
     const lastAttempt = trackLastError(controller.signal, signal);

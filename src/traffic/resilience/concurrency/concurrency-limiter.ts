@@ -6,7 +6,7 @@ import { causesOf, isResourceExhausted } from '../../../base/core/reason.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { checkClock } from '../../../base/core/system.ts';
 import { holdRequest } from '../../../base/waiting/index.ts';
-import { returnedFailureOf, statusOf, tryClassify } from '../http-answers.ts';
+import { classifyResult, returnedFailureOf, statusOf } from '../http-answers.ts';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { isOutOfTime, quorateCauseOf } from '../verdict.ts';
 import { gradient2, type ConcurrencyAlgorithm } from './algorithm.ts';
@@ -121,14 +121,17 @@ export class ConcurrencyLimiter implements Policy {
     let result: 'succeeded' | 'dropped' | 'ignored' = 'ignored';
     const release = holdRequest();
     try {
-      const value = await task(signal);
+      let value: T;
+      try {
+        value = await task(signal);
+      } catch (error) {
+        if (ignoreRejection(this.#isDrop(error, signal))) result = 'dropped';
+        throw error;
+      }
       const failure = returnedFailureOf(value);
       if (failure === undefined) result = 'succeeded';
-      else if (tryClassify(() => ignoreRejection(this.#isDrop(failure, signal)))) result = 'dropped';
+      else if (classifyResult(value, () => ignoreRejection(this.#isDrop(failure, signal)))) result = 'dropped';
       return value;
-    } catch (error) {
-      if (ignoreRejection(this.#isDrop(error, signal))) result = 'dropped';
-      throw error;
     } finally {
       release();
       const now = this.#clock.now();

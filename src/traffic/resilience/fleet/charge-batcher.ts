@@ -16,8 +16,7 @@ import {
   unlessAborted,
 } from '../../../base/waiting/index.ts';
 import { RefusedError } from '../policy.ts';
-import { MAX_DEBT_MS } from '../limits/debt.ts';
-import { debtAfter, allowedCalls, type Charge, type LimitStore } from './limit-store.ts';
+import { DEBT_CEILING, debtAfter, allowedCalls, type Charge, type LimitStore } from './limit-store.ts';
 
 /** The store's decision on one call. */
 export interface LimitDecision {
@@ -126,7 +125,7 @@ export class ChargeBatcher {
     if (this.#skipsStore()) return false;
     const charge = this.#chargeOf(key, FORCED);
     const sum = charge.times === 0 ? cost : cost - charge.cost;
-    charge.cost = -Math.min(sum, MAX_DEBT_MS * 1000);
+    charge.cost = -Math.min(sum, DEBT_CEILING);
     charge.times = -1;
     return (await holdProcessUntil(this.#settings.clock, charge.debt.promise)) !== undefined;
   }

@@ -34,7 +34,7 @@ export interface LimitStore {
    * Atomically sets each key's debt to {@link debtAfter}, rounded down. Charges of the same key apply in order.
    *
    * @param signal - aborts when a request to a pooled store times out
-   * @returns the debt before each charge: integers from 0 to `capacity` or {@link debtCeiling}, whichever is more, even
+   * @returns the debt before each charge: integers from 0 to `capacity` or {@link DEBT_CEILING}, whichever is more, even
    * if the store's clock was set back
    */
   charge(charges: readonly Charge[], capacity: number, signal?: AbortSignal): Promise<readonly number[]>;
@@ -50,13 +50,8 @@ export function debtAfter(debt: number, charge: Charge, capacity: number): numbe
   return Math.max(0, debt + charge.cost * allowedCalls(debt, charge, capacity));
 }
 
-/**
- * The debt that a store accepts even beyond the capacity. A stored debt above both is cut, because it can only mean
- * that the store's clock was set back.
- */
-export function debtCeiling({ allowDebt }: { readonly allowDebt?: boolean }): number {
-  return allowDebt === true ? MAX_DEBT_MS * 1000 : 0;
-}
+/** The debt that a store accepts even beyond the capacity, in microseconds. A stored debt above both is cut. */
+export const DEBT_CEILING = MAX_DEBT_MS * 1000;
 
 export const VALID_NAME = '1 to 64 letters, digits and the characters _ . / -';
 

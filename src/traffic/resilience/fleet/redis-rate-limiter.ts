@@ -1,15 +1,7 @@
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import type { RateRule } from '../limits/algorithm.ts';
 import type { RateLimitResult } from '../limits/result.ts';
-import { prefixOf } from './limit-store.ts';
-import { validNameOf, UnnamedRedisStore } from './redis-compat.ts';
 import { RedisStore } from './redis-store.ts';
-import {
-  SHARED_KEYS,
-  SharedRateLimiter,
-  type SharedRateLimiterOptions,
-  type SharedRateLimiterStatus,
-} from './shared-rate-limiter.ts';
+import { SHARED_KEYS, SharedRateLimiter, type SharedRateLimiterOptions } from './shared-rate-limiter.ts';
 
 /** The part of a Redis client that the limiter needs. An `ioredis` client implements it. */
 export interface ScriptClient {
@@ -40,34 +32,26 @@ export interface RedisRateLimiterOptions extends SharedRateLimiterOptions {
    * The maximum number of keys that one Lua script checks. Set it to 1 behind a proxy that sends a script to the server
    * of its first key, such as twemproxy. With Redis Cluster, the limiter switches to 1 automatically.
    *
-   * @defaultValue 32 with a `name`, else 1
+   * @defaultValue 32
    */
   readonly batchSize?: number;
 }
-
-/** What `status` of a {@link RedisRateLimiter} returns. */
-export type RedisRateLimiterStatus = SharedRateLimiterStatus;
 
 /**
  * A {@link SharedRateLimiter} that keeps its counts in Redis and uses the Redis clock. A key expires once its full
  * limit is available again.
  *
- * Give it a `name`: leaving that out is deprecated. Compatibility: with neither `name` nor `keyPrefix`, the limiter
- * keeps a copy of each count under the key of version 0.1, such as `quorate:limit:ann`. On Redis Cluster, or if you set
- * `batchSize: 1`, the copy costs a second request, and a call that races with version 0.1 may pass beyond the limit. If
- * the Redis user may write only one of the two keys, the limiter counts under that one.
- *
  * - Keys look like `quorate:limit:logins:5/3600000/5:ann`, and expire automatically. On Redis Cluster, each key takes
  *   its own script call. Behind a sharding proxy such as twemproxy, set `batchSize: 1`.
  * - If an ACL also allows `+evalsha`, an `ioredis` client sends only the script's hash.
- * - Under load, calls from the same event loop turn are batched into one request, if the limiter has a `name`.
+ * - Under load, calls from the same event loop turn are batched into one request.
  */
 export class RedisRateLimiter extends SharedRateLimiter {
   /** @throws InvalidOptionError */
   constructor(options: RedisRateLimiterOptions) {
     checkOptions('options', options, 'an object with redis, limit and windowMs');
     checkOptionKeys('RedisRateLimiter', options, `${SHARED_KEYS} redis keyPrefix batchSize`);
-    super(options, (rule) => createRedisStore(options, rule));
+    super(options, (rule) => new RedisStore(options, rule));
   }
 
   /**
@@ -78,10 +62,4 @@ export class RedisRateLimiter extends SharedRateLimiter {
   override consume(key?: string, calls?: number): Promise<RateLimitResult> {
     return super.consume(key, calls);
   }
-}
-
-/** @internal */
-export function createRedisStore(options: RedisRateLimiterOptions, rule: RateRule): RedisStore {
-  const name = validNameOf(options);
-  return name === undefined ? new UnnamedRedisStore(options, rule) : new RedisStore(options, prefixOf(rule, name));
 }

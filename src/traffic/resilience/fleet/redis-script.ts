@@ -20,7 +20,7 @@ export class RedisScript {
   constructor(redis: ScriptClient | NodeRedisClient, text: string) {
     this.#redis = redis;
     this.#text = text;
-    if (supportsEvalSha(redis))
+    if (typeof (redis as Partial<EvalShaClient>).evalsha === 'function')
       sha1(text).then(
         (hash) => (this.#hash = hash),
         () => {}, // without SHA-1, the full script is always sent
@@ -31,7 +31,7 @@ export class RedisScript {
     const redis = this.#redis;
     // Only node-redis spells the method `evalSha`. Its `eval` takes different arguments than that of ioredis.
     if ('evalSha' in redis) return redis.eval(this.#text, { keys, arguments: values });
-    if (this.#hash !== undefined && supportsEvalSha(redis)) return this.#runByHash(redis, this.#hash, keys, values);
+    if (this.#hash !== undefined) return this.#runByHash(redis as EvalShaClient, this.#hash, keys, values);
     return redis.eval(this.#text, keys.length, ...keys, ...values);
   }
 
@@ -52,15 +52,4 @@ export class RedisScript {
       return redis.eval(this.#text, keys.length, ...keys, ...values);
     }
   }
-}
-
-/**
- * Whether it is safe to call `evalsha` instead of `eval`: both must come from the client's own class. If the user has
- * overridden `eval`, calling `evalsha` would bypass that override.
- */
-function supportsEvalSha(redis: object): redis is EvalShaClient {
-  let owner: object | null = redis;
-  while (owner !== null && !Object.hasOwn(owner, 'eval')) owner = Object.getPrototypeOf(owner) as object | null;
-  if (owner === null || owner === redis) return false;
-  return Object.hasOwn(owner, 'evalsha') && Reflect.get(owner, 'eval') === Reflect.get(redis, 'eval');
 }

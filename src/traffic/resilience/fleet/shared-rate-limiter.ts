@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkNumber, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, pickOptions } from '../../../base/core/options.ts';
 import { reporter } from '../../../base/core/report.ts';
 import { checkClock } from '../../../base/core/system.ts';
 import { checkCharge, type RateRule } from '../limits/algorithm.ts';
@@ -10,7 +10,7 @@ import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/r
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.ts';
 import { ChargeBatcher, type LimitDecision } from './charge-batcher.ts';
-import { debtCeiling, type LimitStore } from './limit-store.ts';
+import { DEBT_CEILING, type LimitStore } from './limit-store.ts';
 
 /** The options that `RedisRateLimiter` and `SqlRateLimiter` share. */
 export interface SharedRateLimiterOptions extends DividedRateLimiterOptions {
@@ -36,16 +36,9 @@ export interface SharedRateLimiterOptions extends DividedRateLimiterOptions {
    * @defaultValue `'share'`
    */
   readonly whenAway?: 'share' | 'allow' | 'refuse';
-  /**
-   * Lets {@link SharedRateLimiter.charge} take a key beyond its limit. Set it in all processes that share the limit.
-   * Without it, a limiter takes such a count for the result of a clock that was set back, and cuts it to the limit.
-   *
-   * @defaultValue false
-   */
-  readonly allowDebt?: boolean;
 }
 
-export const SHARED_KEYS = `${DIVIDED_KEYS} name timeoutMs retryMs whenAway allowDebt` as const;
+export const SHARED_KEYS = `${DIVIDED_KEYS} name timeoutMs retryMs whenAway` as const;
 
 /** What {@link SharedRateLimiter.status} returns. */
 export interface SharedRateLimiterStatus {
@@ -91,8 +84,6 @@ export abstract class SharedRateLimiter implements Policy {
    */
   readonly #callCost: number;
   readonly #maxDebt: number;
-  /** The most that `charge` can make a key owe; 0 without `allowDebt`. */
-  readonly #debtCeiling: number;
   readonly #retryMs: number;
   readonly #whenUnavailable: 'share' | 'allow' | 'refuse';
   readonly #fallback: DividedRateLimiter;
@@ -113,7 +104,6 @@ export abstract class SharedRateLimiter implements Policy {
     this.#storeName = store.name;
     this.#callCost = (this.rule.windowMs * 1000) / this.rule.limit;
     this.#maxDebt = (this.rule.burst + 0.001) * this.#callCost; // 0.001 absorbs floating-point error, as in `gcra`
-    this.#debtCeiling = debtCeiling({ allowDebt: checkBoolean('allowDebt', options.allowDebt ?? false) });
     this.#retryMs = checkNumber('retryMs', retryMs, { min: 0, integer: false });
     this.#whenUnavailable = whenAway;
     this.#fallback = new DividedRateLimiter(pickOptions(options, DIVIDED_KEYS));
@@ -171,15 +161,14 @@ export abstract class SharedRateLimiter implements Policy {
   }
 
   /**
-   * Like `RateLimiter.charge`: counts a cost that is known only after the call, even if the key goes into debt. It needs
-   * the option `allowDebt`. While the store is unavailable, the charge applies only to this member's share.
+   * Like `RateLimiter.charge`: counts a cost that is known only after the call, even if the key goes into debt.
+   * While the store is unavailable, the charge applies only to this member's share.
    *
    * @param calls - the cost. A negative cost gives calls back, for example if an estimate was too high
    * @throws OverloadedError if too many calls are already waiting for the database
-   * @throws InvalidOptionError if `calls` is not a finite number, or `allowDebt` is not set
+   * @throws InvalidOptionError if `calls` is not a finite number
    */
   async charge(key: string, calls: number): Promise<void> {
-    if (this.#debtCeiling === 0) throw new InvalidOptionError('allowDebt', false, 'true in a limiter that uses charge');
     checkCharge(calls);
     await this.#adjust(key, Math.max(calls, -this.#mostOwed()));
   }
@@ -235,7 +224,7 @@ export abstract class SharedRateLimiter implements Policy {
 
   /** More calls than any key can have used. */
   #mostOwed(): number {
-    return this.rule.burst + 1 + this.#debtCeiling / this.#callCost;
+    return this.rule.burst + 1 + DEBT_CEILING / this.#callCost;
   }
 
   /**

@@ -15,7 +15,7 @@ import { scopeToCall } from '../../../io/sql/pool-share.ts';
 import { statement, type Statement } from '../../../io/sql/statement.ts';
 import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.ts';
 import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
-import { debtAfter, debtCeiling, escapeKey, type Charge, type LimitStore } from './limit-store.ts';
+import { DEBT_CEILING, debtAfter, escapeKey, type Charge, type LimitStore } from './limit-store.ts';
 
 /**
  * A SQL expression for the current time in microseconds since the Unix epoch. On PostgreSQL it keeps advancing while a
@@ -64,7 +64,6 @@ export class SqlStore implements LimitStore {
   readonly #table: SqlTable;
   /** The PostgreSQL statements for a single charge, for one charge per key, and for several charges per key. */
   readonly #upserts: Readonly<Record<'single' | 'oneEach' | 'manyEach', Upsert>>;
-  readonly #ceiling: number;
   readonly #clock: Clock;
   readonly #report: Report;
   /** Whether PostgreSQL has shown that its default isolation is stricter than READ COMMITTED. */
@@ -73,18 +72,13 @@ export class SqlStore implements LimitStore {
   #sweepAt = -Infinity;
   #chargesUntilSweep = 0;
 
-  constructor(
-    table: SqlTable,
-    prefix: string,
-    options: ReportOptions & { readonly clock?: Clock; readonly allowDebt?: boolean },
-  ) {
+  constructor(table: SqlTable, prefix: string, options: ReportOptions & { readonly clock?: Clock }) {
     this.prefix = prefix;
     this.#table = table;
-    const ceiling = (this.#ceiling = debtCeiling(options));
     this.#upserts = {
-      single: buildSingleUpsert(table.name, ceiling),
-      oneEach: buildBatchUpsert(table.name, ceiling, debtAfterOneSql),
-      manyEach: buildBatchUpsert(table.name, ceiling, debtAfterManySql),
+      single: buildSingleUpsert(table.name),
+      oneEach: buildBatchUpsert(table.name, debtAfterOneSql),
+      manyEach: buildBatchUpsert(table.name, debtAfterManySql),
     };
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
@@ -174,7 +168,7 @@ export class SqlStore implements LimitStore {
     );
     const rows = storedRows.map((row) => {
       const [id, now] = [String(row['id']), Number(row['moment'])];
-      const debt = Math.min(Math.max(0, Number(row['full_at']) - now), Math.max(Math.floor(capacity), this.#ceiling));
+      const debt = Math.min(Math.max(0, Number(row['full_at']) - now), Math.max(Math.floor(capacity), DEBT_CEILING));
       const after = charges.get(id)!.reduce((owed, charge) => Math.floor(debtAfter(owed, charge, capacity)), debt);
       return { id, debt, fullAt: now + after };
     });
@@ -258,21 +252,20 @@ interface Upsert {
  *
  * @param newDebt - the SQL expression for an existing row's new debt, in terms of its current debt `owed`
  */
-function buildUpsert(table: string, ceiling: number, newRows: string, newDebt: string): Upsert {
+function buildUpsert(table: string, newRows: string, newDebt: string): Upsert {
   const text = `INSERT INTO ${table} AS stored (id, full_at) ${newRows}
     ON CONFLICT (id) DO UPDATE SET (debt, full_at) = (
       SELECT owed, moment + ${newDebt}
       FROM (SELECT ${NOW.postgres} AS moment) clock,
-        LATERAL (SELECT least(greatest(0, stored.full_at - moment), greatest(floor($2::float8)::bigint, ${ceiling})) AS owed) debts)
+        LATERAL (SELECT least(greatest(0, stored.full_at - moment), greatest(floor($2::float8)::bigint, ${DEBT_CEILING})) AS owed) debts)
     RETURNING id, debt`;
   return { autocommit: statement('postgres', markPrepared(text)), inTransaction: statement('postgres', text) };
 }
 
 /** The upsert for a single charge. The parameters are id, capacity, cost, times, and the debt of a new row. */
-function buildSingleUpsert(table: string, ceiling: number): Upsert {
+function buildSingleUpsert(table: string): Upsert {
   return buildUpsert(
     table,
-    ceiling,
     `VALUES ($1, ${NOW.postgres} + $5::float8::bigint)`,
     debtAfterSql('owed', '$3::float8', '$4::float8'),
   );
@@ -282,8 +275,8 @@ function buildSingleUpsert(table: string, ceiling: number): Upsert {
  * The upsert for several charges. `$1` is a JSON object that maps each row id to a flat list:
  * `[cost, times, cost, times, ...]`.
  */
-function buildBatchUpsert(table: string, ceiling: number, newDebtSql: (debt: string, list: string) => string): Upsert {
+function buildBatchUpsert(table: string, newDebtSql: (debt: string, list: string) => string): Upsert {
   const newRows = `SELECT key, ${NOW.postgres} + ${newDebtSql('0', 'value')}
     FROM jsonb_each($1::text::jsonb) ORDER BY key COLLATE "C"`;
-  return buildUpsert(table, ceiling, newRows, newDebtSql('owed', '$1::text::jsonb -> stored.id'));
+  return buildUpsert(table, newRows, newDebtSql('owed', '$1::text::jsonb -> stored.id'));
 }

@@ -281,8 +281,8 @@ const CHECKS = {
     let loads = 0;
     const settings = { members: ['a', 'b'], load: async (key) => (loads++, [key]), ownerTimeoutMs: timeoutMs };
     const caches = [
-      own(new one.cacheFleet.FleetCache({ ...settings, transport: a })),
-      own(new other.cacheFleet.FleetCache({ ...settings, transport: b })),
+      own(new one.cacheFleet.FleetCache({ ttlMs: Infinity, ...settings, transport: a })),
+      own(new other.cacheFleet.FleetCache({ ttlMs: Infinity, ...settings, transport: b })),
     ];
     const fetchAll = async () => {
       for (let key = 0; key < 20; key++)

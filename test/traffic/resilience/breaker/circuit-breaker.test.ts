@@ -313,3 +313,23 @@ it('CircuitBreaker counts a late success only from a probe of the current outage
   breaker.leave(second!, 'succeeded');
   expect(breaker.status().state).toBe('open');
 });
+
+describe.each([10, 400, 1000, 60_000, 3_600_000])('a default breaker with a call every %i ms', (intervalMs) => {
+  /** Returns the number of the call that opens the circuit; 0 if none of 200 does. */
+  function openingCall(fails: (call: number) => boolean): number {
+    const breaker = new CircuitBreaker({ clock: new VirtualClock() });
+    for (let call = 1; call <= 200; call++) {
+      breaker.leave(breaker.enter(), fails(call) ? 'failed' : 'succeeded', call * intervalMs);
+      if (breaker.status().state === 'open') return call;
+    }
+    return 0;
+  }
+
+  it('opens after 20 calls to a dead dependency', () => {
+    expect(openingCall(() => true)).toBe(20);
+  });
+
+  it('stays closed if every third call fails', () => {
+    expect(openingCall((call) => call % 3 === 0)).toBe(0);
+  });
+});

@@ -11,7 +11,6 @@ import {
   type RetryOptions,
 } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../../support/warnings.ts';
 
 const targets = ['a', 'b', 'c'];
 const httpError = (status: number, headers = {}): Error =>
@@ -34,12 +33,12 @@ async function countAttempts(runner: keyof typeof RUNNERS, error: Error, rules: 
 }
 
 describe.each(['Retry', 'Failover'] as const)('an idempotent %s', (runner) => {
-  it.each([401, 403, 404, 409, 412, 429, 501])('retries after an error with status %d', async (status) => {
+  it.each([408, 429, 500, 502, 503])('retries after an error with status %d', async (status) => {
     expect(await countAttempts(runner, httpError(status), { idempotent: true })).toBe(3);
   });
 
-  it.each([400, 413, 414, 415, 422])(
-    'does not retry after an error with status %d, which means invalid input',
+  it.each([304, 400, 401, 403, 404, 409, 412, 422, 501, 505])(
+    'does not retry after an error with status %d, which a healthy server sends',
     async (status) => {
       expect(await countAttempts(runner, httpError(status), { idempotent: true })).toBe(1);
     },
@@ -83,22 +82,25 @@ describe.each([
 
 it.each([
   [httpError(503, { 'retry-after': '1' }), [0, 1000, 2000]],
-  [httpError(503, { 'retry-after': '3' }), [0, 2000, 4000]],
-  [new RequestError('rate-limited', 'no', { retryAfterMs: 60_000 }), [0, 2000, 4000]],
-])("Retry honours an error's Retry-After delay, capped at maxBackoffMs: %#", async (error, expected) => {
-  catchWarnings();
+  [httpError(503, { 'retry-after': '2' }), [0, 2000, 4000]],
+  [httpError(503, { 'retry-after': '3' }), [0]],
+  [Object.assign(new Error('no'), { status: 429, headers: new Headers({ 'retry-after': '60' }) }), [0]],
+  [new RequestError('rate-limited', 'no', { retryAfterMs: 60_000 }), [0]],
+])("Retry waits for an error's Retry-After delay, and gives up if it exceeds maxBackoffMs: %#", async (error, expected) => {
   const clock = new VirtualClock();
   const times: number[] = [];
   const result = new Retry({ idempotent: true, backoffMs: 0, clock }).run(() => {
     if (times.push(clock.now()) < 3) throw error;
   });
-  await Promise.all([result, clock.run(10_000)]);
+  await Promise.allSettled([result, clock.run(10_000)]);
   expect(times).toEqual(expected);
 });
 
-it("each policy returns the task's Response even if its error classifier throws", async () => {
-  catchWarnings();
-  const judge = (error: unknown): never => (error as { cause: { code: never } }).cause.code;
+it('each policy rejects with the error that its classifier throws for a Response, and cancels the body', async () => {
+  const bug = new TypeError('a bug in the classifier');
+  const judge = vi.fn((): never => {
+    throw bug;
+  });
   for (const policy of [
     new Retry({ idempotent: true, isRetryable: judge }),
     new Failover({ targets, wasNotDone: judge }),
@@ -106,9 +108,16 @@ it("each policy returns the task's Response even if its error classifier throws"
     new AdaptiveThrottle({ judge }),
     new ConcurrencyLimiter({ isDrop: judge }),
   ]) {
-    const response = new Response(null, { status: 503 });
-    expect(await (policy as Retry).run(() => response)).toBe(response);
+    const response = new Response('text', { status: 503 });
+    judge.mockClear();
+    await expect((policy as Retry).run(() => response)).rejects.toBe(bug);
+    expect([response.bodyUsed, judge.mock.calls.length]).toEqual([true, 1]);
   }
+});
+
+it.each(['Retry', 'Failover', 'retrying'] as const)('%s refuses a `wasNotDone` that is no function', async (runner) => {
+  const run = async () => RUNNERS[runner](() => Promise.resolve(), { wasNotDone: true as never });
+  await expect(run()).rejects.toThrow('wasNotDone is true');
 });
 
 it('CircuitBreaker counts a call slower than `slowCallMs` as a failure even if it returns 429', async () => {
@@ -116,4 +125,14 @@ it('CircuitBreaker counts a call slower than `slowCallMs` as a failure even if i
   const breaker = new CircuitBreaker({ slowCallMs: 10, clock });
   await breaker.run(() => clock.run(11).then(() => new Response(null, { status: 429 })));
   expect(breaker.status().failures).toBe(1);
+});
+
+it.each([
+  [10, 0],
+  [11, 1],
+])('with `slowCallMs: 10`, CircuitBreaker counts a 404 that is thrown after %i ms as %i failures', async (ms, failures) => {
+  const clock = new VirtualClock();
+  const breaker = new CircuitBreaker({ slowCallMs: 10, clock });
+  await breaker.run(() => clock.run(ms).then(() => Promise.reject(httpError(404)))).catch(() => {});
+  expect(breaker.status()).toMatchObject({ calls: 1, failures });
 });

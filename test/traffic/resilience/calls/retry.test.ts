@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { OverloadedError, TimeoutError } from 'quorate/core';
 import {
-  backOff,
   RateLimiter,
   RefusedError,
   Retry,
@@ -101,15 +100,6 @@ describe('Retry after several attempts', () => {
   });
 });
 
-it('backOff waits for the fixed delay plus jitter, and honours its signal', async () => {
-  const clock = new VirtualClock();
-  const ended = backOff(100, { clock, random: () => 0.25 }, 1000).then(() => clock.now());
-  await clock.run(2000);
-  expect(await ended).toBe(1025);
-  await backOff(0, { clock });
-  await expect(backOff(0, { signal: AbortSignal.abort(new Error('enough')) })).rejects.toThrow('enough');
-});
-
 it("Retry does not retry an `unknown` outcome even if the error's cause had no effect", async () => {
   const error = Object.assign(new TimeoutError('it', 1), { cause: new OverloadedError('a part of it', 1) });
   expect(await attempts([error])).toEqual([[0], error]);
@@ -130,13 +120,6 @@ it.each([
   expect(retry.status().retries).toBe(retries);
 });
 
-it('`backOff` waits for the fixed delay when the jitter is 0', async () => {
-  const clock = new VirtualClock();
-  const endedAt = backOff(0, { clock }, 70).then(() => clock.now());
-  await clock.run(100);
-  expect(await endedAt).toBe(70);
-});
-
 it('Retry passes the error, attempt number and backoff to `onRetry`', async () => {
   const [error, calls] = [new OverloadedError('it', 1), [] as unknown[]];
   await attempts([error, error, error], { onRetry: (...retry) => calls.push(...retry) });
@@ -144,12 +127,32 @@ it('Retry passes the error, attempt number and backoff to `onRetry`', async () =
 });
 
 it('Retry with `maxAttempts: Infinity` stops when the budget is exhausted, and counts the refusal', async () => {
-  const retry = new Retry({ maxAttempts: Infinity, backoffMs: 0, clock: new VirtualClock() });
+  const budget = new RetryBudget({ minPerSecond: 5, now: () => 0 });
+  const retry = new Retry({ maxAttempts: Infinity, backoffMs: 0, budget });
   await expect(retry.run(() => Promise.reject(new OverloadedError('it', 1)))).rejects.toThrow(OverloadedError);
-  expect(retry.status()).toEqual({ retries: 100, refused: 1, budget: 0 });
+  expect(retry.status()).toEqual({ retries: 50, refused: 1, budget: 0 });
 });
 
 it('Retry gives up if a wrapped refusal of a policy asks for a longer wait than `maxBackoffMs`', async () => {
   const error = new Error('wrapped', { cause: new RefusedError('rate-limited', 'too many calls', 5000) });
   expect(await attempts([error], { maxBackoffMs: 1000 })).toEqual([[0], error]);
+});
+
+it('a Retry without a budget makes all attempts of each call in a batch', async () => {
+  const retry = new Retry({ idempotent: true, backoffMs: 0 });
+  const failTwice = (count = 0) => retry.run(() => (++count < 3 ? Promise.reject(new Error('reset')) : count));
+  expect(await Promise.all(Array.from({ length: 500 }, () => failTwice()))).toEqual(Array(500).fill(3));
+  expect(retry.status()).toEqual({ retries: 1000, refused: 0, budget: Infinity });
+});
+
+it('a total timeout ends endless retries that have no backoff', async () => {
+  const policy = wrap(
+    new TimeLimit({ timeoutMs: 5, scope: 'total' }),
+    new Retry({ idempotent: true, maxAttempts: Infinity, backoffMs: 0 }),
+  );
+  await expect(policy.run(() => Promise.reject(new Error('down')))).rejects.toThrow(TimeoutError);
+});
+
+it.each([{}, null, 5])('Retry refuses the budget %j', (budget) => {
+  expect(() => new Retry({ budget: budget as never })).toThrow('it must be a RetryBudget');
 });

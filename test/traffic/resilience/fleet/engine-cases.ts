@@ -98,7 +98,7 @@ export function sharedLimitCases(make: LimiterFactory): void {
     Math.round((await limiter.consume(key)).retryAfterMs / 3_600_000);
 
   it('keeps a debt beyond the limit through refusals, until it is given back or reset', async () => {
-    const [limiter, other] = [make({ limit: 10, allowDebt: true }), make({ limit: 10, allowDebt: true })];
+    const [limiter, other] = [make({ limit: 10 }), make({ limit: 10 })];
     await limiter.charge('debtor', 35);
     expect([await callsToWait(other, 'debtor'), await callsToWait(limiter, 'debtor')]).toEqual([26, 26]);
     await limiter.charge('debtor', 4);
@@ -112,7 +112,7 @@ export function sharedLimitCases(make: LimiterFactory): void {
   });
 
   it('records every concurrent charge, among refused calls and other keys', async () => {
-    const members = times(3, () => make({ name: 'debts', allowDebt: true }));
+    const members = times(3, () => make({ name: 'debts' }));
     await Promise.all([...'abc'].map((key) => members[0]!.allow(key, 10)));
     await Promise.all(
       times(90, (i) => {
@@ -120,16 +120,9 @@ export function sharedLimitCases(make: LimiterFactory): void {
         return Promise.all([member.allow(key), member.charge(key, i), member.charge(`new ${key}`, 2)]);
       }),
     );
-    const fresh = make({ name: 'debts', allowDebt: true });
+    const fresh = make({ name: 'debts' });
     const waits = await Promise.all(['a', 'b', 'c', 'new a'].map((key) => callsToWait(fresh, key)));
     expect(waits).toEqual([436, 1336, 2236, 51]);
-  });
-
-  it('refuses a key in debt, and cannot charge, in a limiter without `allowDebt`', async () => {
-    const [limiter, plain] = [make({ name: 'mixed', allowDebt: true }), make({ name: 'mixed' })];
-    await limiter.charge('ann', 35);
-    expect(await callsToWait(plain, 'ann')).toBe(1);
-    await expect(plain.charge('ann', 1)).rejects.toThrow('allowDebt is false; it must be true');
   });
 
   it('keeps separate counts for limiters with different names or rules', async () => {

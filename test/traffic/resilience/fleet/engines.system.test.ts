@@ -4,51 +4,12 @@ import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RedisRateLimiter, SqlRateLimiter } from 'quorate/resilience';
 import { postgresDatabase } from 'quorate/sql';
-import { UnnamedRedisStore } from '../../../../src/traffic/resilience/fleet/redis-compat.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
 import { postgresUrl, startPgbouncer } from '../../../support/servers/postgres.ts';
 import { startRedis, startRedisCluster, type RedisServer } from '../../../support/servers/redis.ts';
 import { onEachDatabase } from '../../../services/transaction/databases.ts';
 import { until } from '../../../support/until.ts';
 import { countAllowed, RULE, sharedLimitCases, sqlLimitCases, times } from './engine-cases.ts';
-
-/** Compatibility tests for the default Redis keys, which differ between versions. */
-function defaultKeyCases(connect: () => Redis | Cluster): void {
-  const make = (more = {}) => new RedisRateLimiter({ ...RULE, redis: connect(), ...more });
-
-  // Each set of options reproduces the keys and values that the older version writes.
-  it.each([
-    ['0.1', { keyPrefix: 'quorate:' }, 'limit:'],
-    ['0.2', { name: 'default' }, ''],
-  ])(
-    'shares its counters with a limiter from release %s when their calls alternate',
-    async (version, options, start) => {
-      const earlier = make(options);
-      const current = make();
-      for (const remaining of [8, 5, 2]) {
-        expect(await earlier.consume(start + version, 2)).toMatchObject({ remaining });
-        expect(await current.consume(version)).toMatchObject({ remaining: remaining - 1 });
-      }
-      await current.reset(version);
-      expect(await earlier.look(start + version)).toMatchObject({ remaining: 10 });
-    },
-  );
-
-  it.each([0, 1, 2])(
-    'counts three different limits separately under the default prefix (limiter %d calls first)',
-    async (first) => {
-      const limiters = [make({ keyPrefix: 'quorate:limit:' }), make({ limit: 4 }), make({ limit: 7 })];
-      const counts = [0, 0, 0];
-      for (let call = first; call < 36; call++)
-        if (await limiters[call % 3]!.allow(`rules ${first}`)) counts[call % 3]!++;
-      expect(counts).toEqual([10, 4, 7]);
-    },
-  );
-
-  it('enforces the exact limit for concurrent unnamed limiters', async () => {
-    expect(await countAllowed(times(15, () => make().allow('at once')))).toBe(10);
-  });
-}
 
 describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
   let server: RedisServer;
@@ -65,57 +26,6 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
     sharedLimitCases(
       (more) => new RedisRateLimiter({ ...RULE, redis: open(), name: 'n', keyPrefix: 'named:', ...more }),
     ));
-  defaultKeyCases(open);
-
-  it.each([
-    ['0.1', '~quorate:limit:user:*', { keyPrefix: 'quorate:limit:' }],
-    ['0.2', '~quorate:limit:default:*', { name: 'default' }],
-  ])(
-    "shares a count with version %s under an ACL restricted to that version's keys",
-    async (version, pattern, options) => {
-      const redis = open();
-      await redis.call('ACL', 'SETUSER', version, 'on', '>test', pattern, '+@all');
-      await redis.auth(version, 'test');
-      const earlier = new RedisRateLimiter({ ...RULE, redis, ...options });
-      const current = new RedisRateLimiter({ ...RULE, redis });
-      for (const remaining of [7, 4, 1]) {
-        await earlier.consume(`user:${version}`, 2);
-        expect(await current.consume(`user:${version}`)).toMatchObject({ remaining });
-      }
-    },
-  );
-
-  describe('the legacy key of an unnamed limiter', () => {
-    const make = (more = {}) => new RedisRateLimiter({ ...RULE, redis: open(), ...more });
-
-    it('does not pass its usage on to other keys of the batch', async () => {
-      await make({ keyPrefix: 'quorate:' }).consume('limit:batch c', 5);
-      await make().consume('batch d');
-      const store = new UnnamedRedisStore({ ...RULE, redis: open() }, { ...RULE, burst: RULE.limit });
-      const charges = [...'bcd'].map((key) => ({ key: `batch ${key}`, cost: 1, times: 1 }));
-      const debtsUs = await store.charge(charges, 1000 * RULE.windowMs);
-      expect(debtsUs.map((us) => Math.round(us / 3600e6))).toEqual([0, 5, 1]);
-    });
-
-    it('is ignored if it holds the usage of a longer window', async () => {
-      const longer = make({ keyPrefix: 'quorate:', windowMs: 10 * RULE.windowMs });
-      await longer.consume('limit:longer', 5);
-      expect(await make().consume('longer')).toMatchObject({ remaining: 9 });
-      expect(await longer.look('limit:longer')).toMatchObject({ remaining: 5 });
-    });
-
-    it('does not undo a reset of the main key', async () => {
-      await make().consume('reset main', 5);
-      await make({ name: 'default' }).reset('reset main');
-      expect(await make().consume('reset main')).toMatchObject({ remaining: 9 });
-    });
-
-    it('catches up with the usage of the main key', async () => {
-      await make({ name: 'default' }).consume('behind', 5);
-      await make().consume('behind');
-      expect(await make({ keyPrefix: 'quorate:' }).look('limit:behind')).toMatchObject({ remaining: 4 });
-    });
-  });
 
   describe('EVALSHA', () => {
     /** A limiter that has begun to use EVALSHA, and the commands of its later calls. */
@@ -147,16 +57,9 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
       await expect(limiter.consume()).rejects.toMatchObject({ code: 'limit-unavailable' });
       expect(commands()).toEqual(['evalsha']);
     });
-
-    it('does not bypass an eval that the user has replaced', async () => {
-      const { redis, limiter, commands } = await limiterUsingEvalsha('wrapped');
-      redis.eval = redis.eval.bind(redis);
-      await limiter.consume();
-      expect(commands()).toEqual(['eval']);
-    });
   });
 
-  it("stores a key's refill time at keyPrefix + key with an expiry, as earlier releases do", async () => {
+  it("stores a key's refill time at keyPrefix + key with an expiry, if the limiter has no name", async () => {
     const redis = open();
     const limiter = new RedisRateLimiter({ ...RULE, redis, keyPrefix: 'own:' });
     const now = Number((await redis.time())[0]) * 1e6;
@@ -166,11 +69,12 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter', () => {
     expect(await redis.pttl('own:a b')).toBeCloseTo(5 * 3_600_000, -5);
   });
 
-  it('blocks a key for at most one window after the Redis clock steps back', async () => {
+  it('reads a count to whose time an unnamed limiter has appended its marker', async () => {
     const redis = open();
-    await redis.set('own:early', '9000000000000000');
-    await new RedisRateLimiter({ ...RULE, redis, keyPrefix: 'own:' }).allow('early');
-    expect(await redis.pttl('own:early')).toBeCloseTo(RULE.windowMs, -5);
+    const now = Number((await redis.time())[0]) * 1e6;
+    await redis.set('quorate:limit:marked', `${now + 4 * 3600e6}.0011234567890`);
+    const limiter = new RedisRateLimiter({ ...RULE, redis, keyPrefix: 'quorate:limit:' });
+    expect(await limiter.consume('marked')).toMatchObject({ allowed: true, remaining: 5 });
   });
 });
 
@@ -187,7 +91,6 @@ describe.runIf(isInstalled('redis'))('RedisRateLimiter on Redis Cluster', () => 
   });
 
   sharedLimitCases((more) => new RedisRateLimiter({ ...RULE, redis, ...more }));
-  defaultKeyCases(() => redis);
 });
 
 onEachDatabase('SqlRateLimiter', (here) => {

@@ -67,14 +67,8 @@ describe('a Redis script', () => {
 
   const send = async (...args: unknown[]) => ['eval', ...args];
 
-  it.each<[string, EvalClient]>([
-    ['has no `evalsha`', new EvalClient()],
-    ['is a plain object', Object.assign({ eval: send }, { evalsha: send })],
-    ['overrides `eval`', Object.assign(new Client(), { eval: send })],
-    ['wraps `eval` in a proxy', new Proxy(new Client(), { get: () => send })],
-    ['is a proxy without a class', new Proxy({} as EvalClient, { get: () => send })],
-  ])('is sent in full if the client %s', async (_, redis) => {
-    expect(await (await load(redis))()).toEqual(IN_FULL);
+  it('is sent in full if the client has no `evalsha`', async () => {
+    expect(await (await load(new EvalClient()))()).toEqual(IN_FULL);
   });
 
   it('passes its keys and arguments to node-redis as options', async () => {

@@ -47,7 +47,7 @@ describe('a shared limiter', () => {
 
   it("charges the member's share while Redis is down", async () => {
     const fake = new FakeRedis();
-    const limiter = fake.make({ allowDebt: true });
+    const limiter = fake.make();
     fake.answer = () => Promise.reject(new Error('connection lost'));
     for (const calls of [10, 6]) await limiter.charge('a', calls);
     expect(await limiter.consume('a')).toMatchObject({ allowed: false, retryAfterMs: expect.closeTo(3250) });

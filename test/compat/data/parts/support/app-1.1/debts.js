@@ -9,7 +9,6 @@ const RULE = {
   name: 'tokens',
   limit: 2,
   windowMs: 2 * YEAR_MS,
-  allowDebt: true,
   whenAway: 'refuse',
   timeoutMs: 60_000,
 };
