@@ -167,7 +167,13 @@ describe('a source from gossip', () => {
     const scene = new Scene();
     const { member, transport } = gossip(scene, A);
     member.join({ [B]: B }).catch(() => {});
-    const cache = new FleetCache({ ttlMs: Infinity, ...scene.options, transport, members: memberEndpoints(member), load: () => 1 });
+    const cache = new FleetCache({
+      ttlMs: Infinity,
+      ...scene.options,
+      transport,
+      members: memberEndpoints(member),
+      load: () => 1,
+    });
     await scene.settle(cache.delete('key'));
     await scene.run(20_000);
     await scene.settle(cache.close());
@@ -530,7 +536,13 @@ describe('`ready`', () => {
   it('of a fleet cache does not take an invalid list for a known one, and rejects at `close`', async () => {
     const scene = new Scene();
     const { source: members } = manualSource(['not a name']);
-    const cache = new FleetCache({ ttlMs: Infinity, ...scene.options, transport: scene.transport(A), members, load: () => 1 });
+    const cache = new FleetCache({
+      ttlMs: Infinity,
+      ...scene.options,
+      transport: scene.transport(A),
+      members,
+      load: () => 1,
+    });
     await expect(scene.settle(cache.ready({ timeoutMs: 100 }))).rejects.toMatchObject({ code: 'not-ready' });
     const ready = cache.ready().catch((error: unknown) => error);
     await scene.settle(cache.close());

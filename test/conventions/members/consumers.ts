@@ -55,7 +55,13 @@ export const consumers: Record<string, OpenConsumer> = {
     return { names: () => part.status().servers.map(({ id }) => id), close: () => part.close() };
   },
   FleetCache(members, scene) {
-    const part = new FleetCache({ ttlMs: Infinity, ...onTransport(scene), members, channelName: scene.newChannel(), load: () => 1 });
+    const part = new FleetCache({
+      ttlMs: Infinity,
+      ...onTransport(scene),
+      members,
+      channelName: scene.newChannel(),
+      load: () => 1,
+    });
     return { names: () => part.status().members, close: () => part.close() };
   },
   CausalBroadcast(members, scene) {

@@ -8,7 +8,15 @@ type CacheFactory = (more: object, fixture: RowFixture) => Pick<Cache<string, st
 const load = (): Promise<string> => new Promise(() => {});
 const cache: CacheFactory = (more) => new Cache({ load, ...more });
 const fleet: CacheFactory = (more, { keep }) =>
-  keep(new FleetCache({ ttlMs: Infinity, transport: keep(new MemoryNetwork().transport('a')), members: ['a'], load, ...more }));
+  keep(
+    new FleetCache({
+      ttlMs: Infinity,
+      transport: keep(new MemoryNetwork().transport('a')),
+      members: ['a'],
+      load,
+      ...more,
+    }),
+  );
 
 const blockedFetch = (make: CacheFactory): WaitCheck => ({
   prepare(fixture) {

@@ -117,7 +117,8 @@ export const inMemoryTrips: Trips = {
   },
   async 'FleetCache: a value, on the owner and on another member'(trip) {
     const [network, members] = [encodingNetwork(), ['a', 'b']];
-    const open = (id: string) => new FleetCache({ ttlMs: Infinity, transport: network.transport(id), members, load: trip.result });
+    const open = (id: string) =>
+      new FleetCache({ ttlMs: Infinity, transport: network.transport(id), members, load: trip.result });
     const caches = members.map(open).map(trip.keep);
     (await Promise.all(caches.map((cache) => cache.fetch('k')))).forEach(trip.see);
   },

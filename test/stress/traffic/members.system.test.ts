@@ -20,7 +20,14 @@ async function startFleet(size: number, latencyMs: number) {
   async function start(id: string) {
     const options = { transport: network.transport(id), clock, onError: (error: unknown) => void problems.push(error) };
     const replica = await openMergeReplica({ ...options, random, members: discover(), shape: { sales: counter() } });
-    const cache = new FleetCache({ ttlMs: Infinity, ...options, random, members: discover(), load: () => sales, onError() {} });
+    const cache = new FleetCache({
+      ttlMs: Infinity,
+      ...options,
+      random,
+      members: discover(),
+      load: () => sales,
+      onError() {},
+    });
     const [chat, got] = [new CausalBroadcast({ ...options, members: discover() }), new Set<number>()];
     chat.on('value', (value) => {
       const [sale, cause] = value as [number, number | null];

@@ -19,7 +19,12 @@ function setUp() {
 it('a fleet cache deletes its local value immediately, even before the first member list arrives', async () => {
   const { clock, optionsOf, listsEvery } = setUp();
   let version = 0;
-  const cache = new FleetCache({ ttlMs: Infinity, ...optionsOf('a'), members: listsEvery(1000, ['a']), load: () => ++version });
+  const cache = new FleetCache({
+    ttlMs: Infinity,
+    ...optionsOf('a'),
+    members: listsEvery(1000, ['a']),
+    load: () => ++version,
+  });
   await cache.fetch('key');
   const [, value] = await Promise.all([cache.delete('key'), cache.fetch('key'), clock.run(2000)]);
   expect(value).toBe(2);
@@ -27,7 +32,12 @@ it('a fleet cache deletes its local value immediately, even before the first mem
 
 it('an outage of discovery delays only the first delete of a fleet cache', async () => {
   const { clock, optionsOf, listsEvery } = setUp();
-  const cache = new FleetCache({ ttlMs: Infinity, ...optionsOf('a'), members: listsEvery(60_000, ['a']), load: () => 1 });
+  const cache = new FleetCache({
+    ttlMs: Infinity,
+    ...optionsOf('a'),
+    members: listsEvery(60_000, ['a']),
+    load: () => 1,
+  });
   const timeOfDelete = (): Promise<number> => cache.delete('key').then(() => clock.now());
   const [endedAt] = await Promise.all([timeOfDelete().then(timeOfDelete), clock.run(5000)]);
   expect(endedAt).toBeLessThan(3000);
@@ -35,7 +45,8 @@ it('an outage of discovery delays only the first delete of a fleet cache', async
 
 it('a closing fleet cache retries a failed delete', async () => {
   const { clock, network, optionsOf } = setUp();
-  const open = (id: string) => new FleetCache({ ttlMs: Infinity, ...optionsOf(id), members: ['a'], load: () => 1, ownerTimeoutMs: 100 });
+  const open = (id: string) =>
+    new FleetCache({ ttlMs: Infinity, ...optionsOf(id), members: ['a'], load: () => 1, ownerTimeoutMs: 100 });
   const [owner, job] = [open('a'), open('b')];
   await owner.fetch('key');
   network.disconnect('a', 'b');

@@ -14,7 +14,9 @@ it.each([
   const errors: unknown[] = [];
   let value = 'old';
   const options = { members: ids, clock, load: () => value, onError: (error: unknown) => errors.push(error) };
-  const [a, b] = ids.map((id) => new FleetCache({ ttlMs: Infinity, ...options, transport: network.transport(id), hotTtlMs: 60_000 }));
+  const [a, b] = ids.map(
+    (id) => new FleetCache({ ttlMs: Infinity, ...options, transport: network.transport(id), hotTtlMs: 60_000 }),
+  );
   const keys = Array.from({ length: count }, (_key, i) => `k${i}`.padEnd(keyLength));
   const read = async (): Promise<unknown[]> => {
     const values = Promise.all([keyOwnedBy('b'), ...keys.slice(-20)].map((key) => b!.fetch(key)));

@@ -6,7 +6,9 @@ import { keyOwnedBy, setUp } from './fleet-fixtures.ts';
 
 it('the first delete of a new process reaches the members before it resolves', async () => {
   const listen = { host: '127.0.0.1', port: 0 };
-  const transports = await Promise.all(['a', 'b', 'job'].map((id) => openTcpTransport({ id, secret: null, listen })));
+  const transports = await Promise.all(
+    ['a', 'b', 'job'].map((id) => openTcpTransport({ id, secret: null, cluster: 'shop', listen })),
+  );
   onTestFinished(async () => void (await Promise.all(transports.map((transport) => transport.close()))));
   const members = { a: transports[0]!.status().address!, b: transports[1]!.status().address! };
   const errors: unknown[] = [];

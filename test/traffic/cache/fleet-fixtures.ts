@@ -19,7 +19,8 @@ export function setUp(options: Partial<FleetCacheOptions<string>> = {}) {
   const source = { value: 'old' as string | undefined };
   const open = (id: string, more: Partial<FleetCacheOptions<string>> = {}): FleetCache<string> =>
     new FleetCache({
-      ttlMs: Infinity, transport: network.transport(id),
+      ttlMs: Infinity,
+      transport: network.transport(id),
       members: ids,
       clock,
       load: (key) => {

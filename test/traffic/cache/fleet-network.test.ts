@@ -142,7 +142,8 @@ it('clear() removes a value that a member copied before the owner was cleared', 
 async function withHangingOwner() {
   const scene = new Scene();
   const cache = new FleetCache({
-    ttlMs: Infinity, members: ['a', 'b'],
+    ttlMs: Infinity,
+    members: ['a', 'b'],
     load: () => 'local',
     clock: scene.clock,
     transport: scene.transport('a'),
@@ -188,7 +189,8 @@ it('FleetCache uses an id as an address only if it looks like one and the transp
   const setAddress = vi.spyOn(transport, 'setAddress').mockReturnValue();
   vi.spyOn(transport, 'status').mockReturnValue({ peers: [{ id: 'known:1', address: 'proxy:1' }] } as never);
   const cache = new FleetCache({
-    ttlMs: Infinity, transport,
+    ttlMs: Infinity,
+    transport,
     members: ['a', 'b', 'known:1', 'new:1'],
     load: () => 1,
     clock: scene.clock,

@@ -24,12 +24,15 @@ describe.each([
     return { ...fleet, source, fetchBriefly };
   }
 
-  it.each(['a', 'b', 'c'] as const)('gives a caller on %s that times out the value, until the period ends', async (id) => {
-    const fleet = await withHangingSource();
-    await fleet.clock.run(69_799);
-    expect([await fleet.fetchBriefly(fleet[id]), await fleet.fetchBriefly(fleet[id])]).toEqual(['old', 'old']);
-    expect(await fleet.fetchBriefly(fleet[id])).toBe('TimeoutError');
-  });
+  it.each(['a', 'b', 'c'] as const)(
+    'gives a caller on %s that times out the value, until the period ends',
+    async (id) => {
+      const fleet = await withHangingSource();
+      await fleet.clock.run(69_799);
+      expect([await fleet.fetchBriefly(fleet[id]), await fleet.fetchBriefly(fleet[id])]).toEqual(['old', 'old']);
+      expect(await fleet.fetchBriefly(fleet[id])).toBe('TimeoutError');
+    },
+  );
 
   it('gives a caller that cancels no expired value', async () => {
     const { a, c, clock, fetchBriefly } = await withHangingSource();

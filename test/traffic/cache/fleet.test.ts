@@ -312,7 +312,10 @@ it('FleetCache reports a failing member source, and keeps the last member list',
 });
 
 it('FleetCache loads each key of a large batch once, at its owner', async () => {
-  const { a, b, clock, errors } = setUp({ members: ['b'], load: (key) => new Promise((resolve) => clock.after(20, () => resolve(key))) });
+  const { a, b, clock, errors } = setUp({
+    members: ['b'],
+    load: (key) => new Promise((resolve) => clock.after(20, () => resolve(key))),
+  });
   const keys = Array.from({ length: 6000 }, (_, i) => `k${i}`);
   const [values] = await Promise.all([Promise.all(keys.map((key) => a.fetch(key))), clock.run(100)]);
   expect([values, a.status().own.loads, b.status().own.loads, errors]).toEqual([keys, 0, 6000, []]);

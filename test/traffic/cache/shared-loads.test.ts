@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { LoadContext } from 'quorate/cache';
+import { Cache, type LoadContext } from 'quorate/cache';
 import { setUp } from './set-up.ts';
 
 // Each test in this file covers a common cache bug.
@@ -157,10 +157,13 @@ it('a default cache loads a batch of more keys than it holds', async () => {
 it.each([
   [new Error('down'), 'down'],
   [new Response(null, { status: 503 }), 'load was answered with HTTP status 503'],
-])('a load that returns a failure is not cached, and does not replace an expired value: %#', async (failure, message) => {
-  const load = (): unknown => failure;
-  const cache = new Cache<string, unknown>({ load, staleIfErrorMs: Infinity, onError() {} });
-  await expect(cache.fetch('new')).rejects.toThrow(message);
-  cache.set('expired', 'old', { ttlMs: -1 });
-  expect([await cache.fetch('expired'), [...cache.keys()]]).toEqual(['old', ['expired']]);
-});
+])(
+  'a load that returns a failure is not cached, and does not replace an expired value: %#',
+  async (failure, message) => {
+    const load = (): unknown => failure;
+    const cache = new Cache<string, unknown>({ load, staleIfErrorMs: Infinity, onError() {} });
+    await expect(cache.fetch('new')).rejects.toThrow(message);
+    cache.set('expired', 'old', { ttlMs: -1 });
+    expect([await cache.fetch('expired'), [...cache.keys()]]).toEqual(['old', ['expired']]);
+  },
+);

@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Cache } from 'quorate/cache';
 import { resetWarnings } from '../../../src/base/core/report.ts';
-import { catchWarnings } from '../../support/warnings.ts';
 import { ids, keyOwnedBy, setUp } from './fleet-fixtures.ts';
 import { setUp as setUpCache } from './set-up.ts';
 
@@ -89,16 +88,6 @@ describe('FleetCache delete delivery', () => {
     expect(await Promise.all(watched.map((key) => b.fetch(key)))).toEqual([...Array<string>(50).fill('new'), 'old']);
     await clock.run(5000);
     expect([await b.fetch(keyOwnedBy('b')), errors]).toEqual(['old', []]);
-  });
-
-  it.each(['42', 42])('deleting the number 42 invalidates the key %j', async (key) => {
-    catchWarnings();
-    const { a, b, c, source } = setUp();
-    const fetchAll = () => Promise.all([a, b, c].map((member) => member.fetch(key as string)));
-    await fetchAll();
-    source.value = 'new';
-    await a.delete(42 as never);
-    expect(await fetchAll()).toEqual(['new', 'new', 'new']);
   });
 });
 

@@ -146,10 +146,14 @@ function retryStorm(users: Users, isProtected: boolean): void {
   const work = (): Promise<void> => users.sleep(users.isDuring([begin, end]) ? 1000 * end - clock.now() + 100 : 100);
   const attempt = new TimeLimit({ timeoutMs: 500, clock });
   const rules = { maxAttempts: 4, idempotent: true, random, clock };
-  const unlimited = new RetryBudget({ ratio: 1000, now: () => clock.now() });
+  const budget = new RetryBudget({ now: () => clock.now() });
   const calls: Policy = isProtected
-    ? wrap(new Retry(rules), new CircuitBreaker({ windowMs: 2000, openMs: 1000, clock, random }), attempt)
-    : wrap(new Retry({ ...rules, backoffMs: 0, budget: unlimited }), attempt);
+    ? wrap(
+        new Retry({ ...rules, budget }),
+        new CircuitBreaker({ windowMs: 2000, openMs: 1000, clock, random }),
+        attempt,
+      )
+    : wrap(new Retry({ ...rules, backoffMs: 0 }), attempt);
   users.send(
     () => 70,
     () => calls.run(() => server.run(work)),

@@ -83,11 +83,7 @@ describe('default error classification', () => {
     ['a follower', serverError('not-leader'), 'repeats fallback'],
     ['a lost proposal', serverError('proposal-lost', 'unknown'), 'repeats-if-idempotent fallback'],
     ['an expired token', serverError('unauthenticated'), ''],
-    [
-      'invalid input with an unknown outcome',
-      serverError('invalid-input', 'unknown'),
-      '',
-    ],
+    ['invalid input with an unknown outcome', serverError('invalid-input', 'unknown'), ''],
     ['invalid input', serverError('invalid-input'), ''],
     ['a call that the server cannot read', serverError('malformed'), ''],
     ['a local parse error', new MalformedError('no'), 'counts repeats fallback'],
@@ -122,7 +118,12 @@ it('the error classifiers agree with the ERRORS table for every code and outcome
     const isWrong = kind === 'wrong-call' && outcome === 'failed';
     const isCustom = own instanceof RequestError && outcome === 'failed' && !Object.hasOwn(ERRORS, own.code);
     const verdicts = [own.code, isSameEverywhere(error), isCallersMistake(error), isFinalError(error)];
-    expect(verdicts).toEqual([own.code, isWrong, isWrong || isCustom || REFUSALS.includes(own.code), duration === 'final']);
+    expect(verdicts).toEqual([
+      own.code,
+      isWrong,
+      isWrong || isCustom || REFUSALS.includes(own.code),
+      duration === 'final',
+    ]);
     expect([own.code, isNotYet(error)]).toEqual([own.code, kind === 'not-yet']);
   }
 });

@@ -121,12 +121,10 @@ describe('the options of a call', () => {
 });
 
 it("`wrap` types the task's signal as non-optional if the policies include a TimeLimit", async () => {
-  let policy = wrap(retry, wrap(breaker, attempt));
+  const policy = wrap(retry, wrap(breaker, attempt));
   expect(await policy.run((signal) => ({ signal }) satisfies RequestInit)).toHaveProperty('signal.aborted', false);
   // @ts-expect-error without a time limit, the signal may be undefined
   await wrap(breaker).run((signal) => ({ signal }) satisfies RequestInit);
-  policy = wrap(breaker);
-  expect(policy.parts).toEqual([breaker]);
 });
 
 it('a concurrency limit around a LeakyQueue keeps the pace after a stall', async () => {

@@ -87,8 +87,7 @@ export class Failover {
     this.#isStandby = mode === 'standby';
     this.#options = options;
     checkRepeatRules(options);
-    const { judge = judgeTarget, ...breaker } = checkOptions('breaker', options.breaker ?? {});
-    this.#breakers = this.#targets.map(() => new CircuitBreaker({ ...breaker, judge }));
+    this.#breakers = this.#targets.map(() => new CircuitBreaker(options.breaker, judgeTarget));
   }
 
   /**

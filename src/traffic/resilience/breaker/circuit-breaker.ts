@@ -96,7 +96,7 @@ const OPTION_KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs 
   onStateChange random clock`;
 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
-function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
+function checkBreaker(options: CircuitBreakerOptions, defaultJudge: BreakerSettings['judge']): BreakerSettings {
   checkOptions('options', options);
   checkOptionKeys('CircuitBreaker', options, OPTION_KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
@@ -123,7 +123,7 @@ function checkBreaker(options: CircuitBreakerOptions): BreakerSettings {
       positive,
     ),
     slowCallMs: slowCallMs ?? Infinity,
-    judge: checkFunction('judge', options.judge ?? breakerVerdictOf),
+    judge: checkFunction('judge', options.judge ?? defaultJudge),
     random: options.random ?? systemRandom,
     ...(onStateChange !== undefined && { onStateChange: checkFunction('onStateChange', onStateChange) }),
   };
@@ -201,8 +201,11 @@ export class CircuitBreaker implements Policy {
   #sharedHandlers: ResultHandlers | undefined;
 
   /** @throws InvalidOptionError */
-  constructor(options: CircuitBreakerOptions = {}) {
-    this.#settings = checkBreaker(options);
+  constructor(options?: CircuitBreakerOptions);
+  /** @internal */
+  constructor(options: CircuitBreakerOptions | undefined, defaultJudge: BreakerSettings['judge']);
+  constructor(options: CircuitBreakerOptions = {}, defaultJudge = breakerVerdictOf) {
+    this.#settings = checkBreaker(options, defaultJudge);
     this.#clock = checkClock(options.clock);
   }
 

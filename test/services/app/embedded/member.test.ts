@@ -333,10 +333,10 @@ describe("an app's rate limiters", () => {
   );
 
   it(
-    'a limiter with `allowDebt` is refused',
+    'a limiter refuses `charge`',
     inCluster('a', async (cluster) => {
       const a = await cluster.startAll();
-      expect(() => a.rateLimiter('orders', { ...rule, allowDebt: true })).toThrow('left out in an embedded app');
+      await expect(a.rateLimiter('orders', rule).charge('ann', 1)).rejects.toMatchObject({ code: 'not-supported' });
     }),
   );
 

@@ -154,7 +154,7 @@ it('switchTo() re-enables a disabled target', async () => {
 });
 
 it.each([
-  ['leaves every dead target but the last when calls are rare', {}, 1000, 'open'],
+  ['leaves every dead target when calls are rare', {}, 1000, 'open'],
   ['honours a large `minCalls` when calls are rare', { minCalls: 200 }, 1000, 'closed'],
   ['counts only the calls in an explicit `windowMs`', { windowMs: 10_000 }, 1000, 'closed'],
   ['keeps its target after a short burst of failures when calls are frequent', {}, 1, 'closed'],
@@ -169,7 +169,7 @@ it.each([
   expect(regions.failover.status().targets).toEqual({
     eu: state,
     us: gapMs === 1 ? 'open' : state,
-    asia: gapMs === 1 ? 'open' : 'closed',
+    asia: gapMs === 1 ? 'open' : state,
   });
 });
 

@@ -273,7 +273,7 @@ describe('a probe that ends after its timeout', () => {
     ['closed', ['succeeded'], {}],
     ['open', ['failed'], {}],
     ['open', ['ignored'], {}],
-    ['open', ['succeeded'], { probeTimeoutMs: 10_000 }],
+    ['closed', ['succeeded'], { probeTimeoutMs: 10_000 }],
     ['open', ['succeeded', 'failed'], { probes: 2 }],
     ['closed', ['succeeded', 'succeeded'], { probes: 2 }],
   ] as const)(

@@ -41,7 +41,10 @@ export class NaiveBreaker {
       const begun = this.#calls.filter(({ epoch, result }) => epoch === this.#epoch && result !== 'ignored');
       if (begun.length >= probes) {
         // The probe timeout runs from the start of the latest probe.
-        if (now - this.#lastProbeAt >= probeTimeoutMs) this.#open(now);
+        if (now - this.#lastProbeAt >= probeTimeoutMs) {
+          this.#late ??= { fromEpoch: this.#epoch, successes: 0 };
+          this.#open(now);
+        }
         return null;
       }
       this.#lastProbeAt = now;
@@ -52,21 +55,23 @@ export class NaiveBreaker {
   }
 
   #lastProbeAt = 0;
+  /** Set while only timeouts of probes keep the circuit from closing. */
+  #late: { readonly fromEpoch: number; successes: number } | undefined;
 
   leave(call: Call, result: 'succeeded' | 'failed' | 'ignored', now: number): void {
     call.result = result;
     call.endedAt = now;
     this.#ended.push(call);
-    if (call.epoch !== this.#epoch || result === 'ignored') return;
+    if (result === 'ignored') return;
+    if (call.epoch !== this.#epoch) return this.#leaveLate(call);
     const { windowCalls, windowMs, failureRate, minCalls, probes } = this.#settings;
     let counted = this.#ended.filter(({ epoch, result: one }) => epoch === this.#epoch && one !== 'ignored');
     if (this.state === 'half-open') {
       const failed = counted.filter((one) => one.result === 'failed').length;
-      if (failed >= failureRate * probes) this.#open(now);
-      else if (counted.length === probes) {
-        this.#openings = 0;
-        this.#change('closed');
-      }
+      if (failed >= failureRate * probes) {
+        this.#late = undefined;
+        this.#open(now);
+      } else if (counted.length === probes) this.#close();
       return;
     }
     if (windowCalls !== undefined) counted = counted.slice(-windowCalls);
@@ -76,6 +81,20 @@ export class NaiveBreaker {
     }
     const failed = counted.filter((one) => one.result === 'failed').length;
     if (failed > 0 && counted.length >= minCalls && failed / counted.length >= failureRate) this.#open(now);
+  }
+
+  #leaveLate({ epoch, result }: Call): void {
+    const late = this.#late;
+    if (late === undefined || epoch < late.fromEpoch) return;
+    if (result === 'succeeded') late.successes++;
+    else if (late.successes > 0) late.successes--;
+    if (late.successes === this.#settings.probes) this.#close();
+  }
+
+  #close(): void {
+    this.#late = undefined;
+    this.#openings = 0;
+    this.#change('closed');
   }
 
   #open(now: number): void {

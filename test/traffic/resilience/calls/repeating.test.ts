@@ -86,15 +86,18 @@ it.each([
   [httpError(503, { 'retry-after': '3' }), [0]],
   [Object.assign(new Error('no'), { status: 429, headers: new Headers({ 'retry-after': '60' }) }), [0]],
   [new RequestError('rate-limited', 'no', { retryAfterMs: 60_000 }), [0]],
-])("Retry waits for an error's Retry-After delay, and gives up if it exceeds maxBackoffMs: %#", async (error, expected) => {
-  const clock = new VirtualClock();
-  const times: number[] = [];
-  const result = new Retry({ idempotent: true, backoffMs: 0, clock }).run(() => {
-    if (times.push(clock.now()) < 3) throw error;
-  });
-  await Promise.allSettled([result, clock.run(10_000)]);
-  expect(times).toEqual(expected);
-});
+])(
+  "Retry waits for an error's Retry-After delay, and gives up if it exceeds maxBackoffMs: %#",
+  async (error, expected) => {
+    const clock = new VirtualClock();
+    const times: number[] = [];
+    const result = new Retry({ idempotent: true, backoffMs: 0, clock }).run(() => {
+      if (times.push(clock.now()) < 3) throw error;
+    });
+    await Promise.allSettled([result, clock.run(10_000)]);
+    expect(times).toEqual(expected);
+  },
+);
 
 it('each policy rejects with the error that its classifier throws for a Response, and cancels the body', async () => {
   const bug = new TypeError('a bug in the classifier');
@@ -130,9 +133,12 @@ it('CircuitBreaker counts a call slower than `slowCallMs` as a failure even if i
 it.each([
   [10, 0],
   [11, 1],
-])('with `slowCallMs: 10`, CircuitBreaker counts a 404 that is thrown after %i ms as %i failures', async (ms, failures) => {
-  const clock = new VirtualClock();
-  const breaker = new CircuitBreaker({ slowCallMs: 10, clock });
-  await breaker.run(() => clock.run(ms).then(() => Promise.reject(httpError(404)))).catch(() => {});
-  expect(breaker.status()).toMatchObject({ calls: 1, failures });
-});
+])(
+  'with `slowCallMs: 10`, CircuitBreaker counts a 404 that is thrown after %i ms as %i failures',
+  async (ms, failures) => {
+    const clock = new VirtualClock();
+    const breaker = new CircuitBreaker({ slowCallMs: 10, clock });
+    await breaker.run(() => clock.run(ms).then(() => Promise.reject(httpError(404)))).catch(() => {});
+    expect(breaker.status()).toMatchObject({ calls: 1, failures });
+  },
+);

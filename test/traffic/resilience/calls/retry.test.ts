@@ -1,14 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { OverloadedError, TimeoutError } from 'quorate/core';
-import {
-  RateLimiter,
-  RefusedError,
-  Retry,
-  RetryBudget,
-  TimeLimit,
-  wrap,
-  type RetryOptions,
-} from 'quorate/resilience';
+import { RateLimiter, RefusedError, Retry, RetryBudget, TimeLimit, wrap, type RetryOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
 
 /** Retries a task that throws the given errors in turn. Returns the attempt times and the final result or error. */

@@ -66,16 +66,16 @@ describe('rate limit store on PostgreSQL', () => {
   });
 });
 
-it('the MySQL store locks rows in key order, and clamps usage between zero and the capacity', async () => {
+it('the MySQL store locks rows in key order, and keeps a debt beyond the capacity', async () => {
   const rows = Object.entries({ 'p:a': 0, 'p:b': 1005, 'p:c': 9000 }).map(([id, at]) => ({
     id,
     full_at: at,
     moment: 1000,
   }));
   const { charge, valuesOf } = setUp('mysql', { 'SELECT id': [rows] });
-  expect(await charge('c', 'b', 'a', 'b')).toEqual([100, 5, 0, 19]);
+  expect(await charge('c', 'b', 'a', 'b')).toEqual([8000, 5, 0, 19]);
   expect(valuesOf('full_at = full_at')).toEqual([['p:a', 0, 'p:b', 0, 'p:c', 0]]);
-  expect(valuesOf('VALUES(full_at)')).toEqual([['p:a', 1014, 'p:b', 1033, 'p:c', 1100]]);
+  expect(valuesOf('VALUES(full_at)')).toEqual([['p:a', 1014, 'p:b', 1033, 'p:c', 9000]]);
 });
 
 describe('the sweep of expired rows', () => {
