@@ -9,10 +9,18 @@ export const STEPS: Steps = {
   'Delete removed options': [
     { programs: ['guide/balancer#2'], replace: ', { drawByWeight: true }', by: '' },
     { programs: ['guide/balancer#7'], replace: ', shuffle: true', by: '' },
+    { programs: ['guide/cache#2'], replace: /^.*staleIfTimeout.*\n/gm, by: '' },
     { programs: ['guide/hosting-a-core#3'], replace: 'flowControl: true, ordered', by: 'ordered' },
     { programs: ['guide/http#6'], replace: ', waitWhenFull: true', by: '' },
     { programs: ['guide/quorum#3'], replace: ', loopback: true', by: '' },
     { programs: ['guide/requests#2', 'guide/tutorials/sharded-service'], replace: /loopback: true,\s+/g, by: '' },
+  ],
+  'Pass a `budget` to `Retry`': [
+    {
+      programs: ['guide/resilience#3'],
+      replace: 'idempotent: true })',
+      by: 'idempotent: true, budget: new RetryBudget() })',
+    },
   ],
   'Pass equal weights for equal shares': [{ programs: ['guide/balancer#2'], replace: '// => 0', by: '// => 10' }],
   'Give `JumpHash` names that sort last': [{ programs: ['guide/hashing#4'], replace: /^.*=> 80 %\n/gm, by: '' }],

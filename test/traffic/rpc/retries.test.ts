@@ -76,7 +76,7 @@ describe.each([
     ['internal', 'unknown', 'look', hedges, 'failed'],
     ['sold-out', 'failed', 'look', 1, 'answered'],
     ['invalid-input', 'failed', 'look', 1, 'aborted'],
-    ['not-found', 'failed', 'look', hedges, 'answered'],
+    ['not-found', 'failed', 'look', 1, 'answered'],
     ['rate-limited', 'failed', 'look', hedges, 'answered'],
   ] as const)(
     'a call that fails with `%s` (outcome %s) in `%s` tries %d servers, and records each as %s',
