@@ -9,6 +9,7 @@ const RULE = {
   name: 'tokens',
   limit: 2,
   windowMs: 2 * YEAR_MS,
+  allowDebt: true, // Previous release: 1.1.0 needs it after a rollback. This version ignores it, with a warning.
   whenAway: 'refuse',
   timeoutMs: 60_000,
 };
