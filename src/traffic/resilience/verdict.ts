@@ -135,8 +135,9 @@ export function verdictOf(error: unknown, signal: AbortSignal | undefined): Verd
 }
 
 /**
- * The default `judge` of breakers. A healthy server's refusal is a success, whether it is thrown or returned. An invalid
- * call is not, since it may never have been sent. A rate limit is ignored, so that one user cannot lock out all users.
+ * The default `judge` of breakers. A healthy server's refusal is a success, whether it is thrown or returned. An
+ * invalid call is not, since it may never have been sent. A rate limit is ignored, so that one user cannot lock out all
+ * users.
  */
 export function breakerVerdictOf(error: unknown, signal: AbortSignal | undefined): Verdict | 'succeeded' {
   if (signal?.aborted === true) return verdictOf(error, signal);

@@ -13,7 +13,7 @@ export interface OwnerResponse<Value> {
   readonly value?: Value | undefined;
   /** The remaining lifetime of a value that has its own TTL. */
   readonly leftMs?: number | undefined;
-  /** How much longer the value may stand in for a failed load. Missing if it never expires, or without `staleIfErrorMs`. */
+  /** How much longer the value may stand in for a failed load. Missing if the owner knows no limit. */
   readonly usableMs?: number | undefined;
   /** Set if the owner has sent its expired value instead of loading the key, because the request asked for that. */
   readonly isExpired?: boolean;
@@ -87,7 +87,7 @@ export class HotCache<Value> {
       staleWhileRevalidateMs: Math.min(ownerTimeoutMs, fixedTtlMs + graceMs - freshMs),
       loadTimeoutMs: ownerTimeoutMs + 2 * loadTimeoutMs, // the owner's load may fail late, and then this member loads
       load: async (key, context, previous) => {
-        // The owner does not know when callers time out, so a member without a usable copy first gets the expired value.
+        // The owner does not know when callers time out, so a member without a copy first gets the expired value.
         const wantsExpired = staleIfErrorMs > 0 && usableUntilOf(previous) <= clock.now();
         const response = await fetchFromOwner(key, context.signal, wantsExpired);
         const copy = copyOf(response);

@@ -58,9 +58,9 @@ export interface FailoverStatus {
  * `setAvailable(target, true)` resets the target's breaker. Call it when the target's health changes, not after every
  * check.
  *
- * Each target has a circuit breaker (the `breaker` option). Errors of the kind
- * `not-yet` open it too, so that calls go straight to a leader. A target that last answered with such an error is still
- * asked when no other target is left, so a new leader is found at once.
+ * Each target has a circuit breaker (the `breaker` option). Errors of the kind `not-yet` open it too, so that calls go
+ * straight to a leader. A target that last answered with such an error is still asked when no other target is left, so
+ * a new leader is found at once.
  */
 export class Failover {
   readonly #targets: readonly string[];

@@ -34,8 +34,7 @@ export interface LimitStore {
    * Atomically sets each key's debt to {@link debtAfter}, rounded down. Charges of the same key apply in order.
    *
    * @param signal - aborts when a request to a pooled store times out
-   * @returns the debt before each charge: integers from 0 to `capacity` or {@link DEBT_CEILING}, whichever is more, even
-   * if the store's clock was set back
+   * @returns the debt before each charge: integers from 0 to `capacity` or {@link DEBT_CEILING}, whichever is more
    */
   charge(charges: readonly Charge[], capacity: number, signal?: AbortSignal): Promise<readonly number[]>;
 }

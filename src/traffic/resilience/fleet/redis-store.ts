@@ -41,8 +41,8 @@ export class RedisStore implements LimitStore {
   batchSize: number;
   readonly #script: RedisScript;
   /**
-   * Stored format: with `keyPrefix` and no `name`, a key in Redis is the prefix and the caller's key, unescaped. Version
-   * 0.1.0 stored all its counts that way, by default under `quorate:limit:`.
+   * Stored format: with `keyPrefix` and no `name`, a key in Redis is the prefix and the caller's key, unescaped.
+   * Version 0.1.0 stored all its counts that way, by default under `quorate:limit:`.
    */
   readonly #hasPlainKeys: boolean;
 
