@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { SqlRateLimiter, type SharedRateLimiter, type SharedRateLimiterOptions } from 'quorate/resilience';
 import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from 'quorate/sql';
+import { MAX_DEBT_MS } from '../../../../src/traffic/resilience/limits/debt.ts';
 import type { DatabaseFixture } from '../../../services/transaction/databases.ts';
 import { until } from '../../../support/until.ts';
 
@@ -177,8 +178,8 @@ export function sqlLimitCases(here: DatabaseFixture): void {
     for (const text of limiter.schema) await sql(text);
     await limiter.createTable();
     await limiter.allow();
-    await sql('UPDATE migrated SET full_at = 9000000000000000'); // as if the clock went back
-    expect((await limiter.look()).resetMs).toBeCloseTo(RULE.windowMs, -5);
+    await sql('UPDATE migrated SET full_at = 9000000000000000'); // beyond the most that a key can owe
+    expect((await limiter.look()).resetMs).toBeCloseTo(MAX_DEBT_MS, -5);
     await sql('DROP TABLE migrated');
     expect([await limiter.allow(), await rowsIn('migrated')]).toEqual([true, 1]);
   });
