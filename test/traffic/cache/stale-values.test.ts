@@ -1,7 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Cache } from 'quorate/cache';
 import { resetWarnings } from '../../../src/base/core/report.ts';
-import { catchWarnings } from '../../support/warnings.ts';
 import { ids, keyOwnedBy, setUp } from './fleet-fixtures.ts';
 import { setUp as setUpCache } from './set-up.ts';
 
@@ -90,16 +89,6 @@ describe('FleetCache delete delivery', () => {
     await clock.run(5000);
     expect([await b.fetch(keyOwnedBy('b')), errors]).toEqual(['old', []]);
   });
-
-  it.each(['42', 42])('deleting the number 42 invalidates the key %j', async (key) => {
-    catchWarnings();
-    const { a, b, c, source } = setUp();
-    const fetchAll = () => Promise.all([a, b, c].map((member) => member.fetch(key as string)));
-    await fetchAll();
-    source.value = 'new';
-    await a.delete(42 as never);
-    expect(await fetchAll()).toEqual(['new', 'new', 'new']);
-  });
 });
 
 it('FleetCache neither retries nor reports a failed delete to a disconnected non-member', async () => {
@@ -145,8 +134,8 @@ describe('a cache', () => {
 });
 
 describe('a caller whose signal times out', () => {
-  async function timeOut(value: string | undefined, ageMs: number, options: object = { staleIfTimeout: true }) {
-    const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, onError() {}, ...options });
+  async function timeOut(value: string | undefined, ageMs: number) {
+    const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, onError() {} });
     await fill('a', value);
     clock.advance(ageMs);
     const caller = new AbortController();
@@ -154,10 +143,6 @@ describe('a caller whose signal times out', () => {
     caller.abort(new DOMException('late', 'TimeoutError'));
     return fetched;
   }
-
-  it("gets the signal's reason without `staleIfTimeout`", async () => {
-    await expect(timeOut('old', 20, {})).rejects.toThrow('late');
-  });
 
   it('gets the expired value only within `staleIfErrorMs`', async () => {
     expect(await timeOut('old', 109)).toBe('old');
@@ -169,8 +154,8 @@ describe('a caller whose signal times out', () => {
   });
 });
 
-it('a caller that cancels gets no expired value, even with `staleIfTimeout`', async () => {
-  const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100, staleIfTimeout: true });
+it('a caller that cancels gets no expired value', async () => {
+  const { cache, clock, fill } = setUpCache({ ttlMs: 10, staleIfErrorMs: 100 });
   await fill('a', 'old');
   clock.advance(20);
   const caller = new AbortController();

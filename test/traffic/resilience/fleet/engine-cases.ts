@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { SqlRateLimiter, type SharedRateLimiter, type SharedRateLimiterOptions } from 'quorate/resilience';
 import { Database, mysqlDatabase, postgresDatabase, sqliteDatabase } from 'quorate/sql';
+import { MAX_DEBT_MS } from '../../../../src/traffic/resilience/limits/debt.ts';
 import type { DatabaseFixture } from '../../../services/transaction/databases.ts';
 import { until } from '../../../support/until.ts';
 
@@ -98,7 +99,7 @@ export function sharedLimitCases(make: LimiterFactory): void {
     Math.round((await limiter.consume(key)).retryAfterMs / 3_600_000);
 
   it('keeps a debt beyond the limit through refusals, until it is given back or reset', async () => {
-    const [limiter, other] = [make({ limit: 10, allowDebt: true }), make({ limit: 10, allowDebt: true })];
+    const [limiter, other] = [make({ limit: 10 }), make({ limit: 10 })];
     await limiter.charge('debtor', 35);
     expect([await callsToWait(other, 'debtor'), await callsToWait(limiter, 'debtor')]).toEqual([26, 26]);
     await limiter.charge('debtor', 4);
@@ -112,7 +113,7 @@ export function sharedLimitCases(make: LimiterFactory): void {
   });
 
   it('records every concurrent charge, among refused calls and other keys', async () => {
-    const members = times(3, () => make({ name: 'debts', allowDebt: true }));
+    const members = times(3, () => make({ name: 'debts' }));
     await Promise.all([...'abc'].map((key) => members[0]!.allow(key, 10)));
     await Promise.all(
       times(90, (i) => {
@@ -120,16 +121,9 @@ export function sharedLimitCases(make: LimiterFactory): void {
         return Promise.all([member.allow(key), member.charge(key, i), member.charge(`new ${key}`, 2)]);
       }),
     );
-    const fresh = make({ name: 'debts', allowDebt: true });
+    const fresh = make({ name: 'debts' });
     const waits = await Promise.all(['a', 'b', 'c', 'new a'].map((key) => callsToWait(fresh, key)));
     expect(waits).toEqual([436, 1336, 2236, 51]);
-  });
-
-  it('refuses a key in debt, and cannot charge, in a limiter without `allowDebt`', async () => {
-    const [limiter, plain] = [make({ name: 'mixed', allowDebt: true }), make({ name: 'mixed' })];
-    await limiter.charge('ann', 35);
-    expect(await callsToWait(plain, 'ann')).toBe(1);
-    await expect(plain.charge('ann', 1)).rejects.toThrow('allowDebt is false; it must be true');
   });
 
   it('keeps separate counts for limiters with different names or rules', async () => {
@@ -184,8 +178,8 @@ export function sqlLimitCases(here: DatabaseFixture): void {
     for (const text of limiter.schema) await sql(text);
     await limiter.createTable();
     await limiter.allow();
-    await sql('UPDATE migrated SET full_at = 9000000000000000'); // as if the clock went back
-    expect((await limiter.look()).resetMs).toBeCloseTo(RULE.windowMs, -5);
+    await sql('UPDATE migrated SET full_at = 9000000000000000'); // beyond the most that a key can owe
+    expect((await limiter.look()).resetMs).toBeCloseTo(MAX_DEBT_MS, -5);
     await sql('DROP TABLE migrated');
     expect([await limiter.allow(), await rowsIn('migrated')]).toEqual([true, 1]);
   });
