@@ -23,7 +23,7 @@ import {
 } from '../../../base/waiting/index.ts';
 import { ReturnedFailure } from '../../resilience/http-answers.ts';
 import { RetryBudget } from '../../resilience/retry-budget.ts';
-import { isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.ts';
+import { isCallersMistake, isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.ts';
 import type { Balancer, Lease, RequestResult, PickView } from '../balancer.ts';
 import { checkBalancer } from '../checks.ts';
 import { pickWithView } from '../pick-view.ts';
@@ -93,9 +93,10 @@ export function resolveBudget(balancer: object, clock: Clock, budget?: RetryBudg
 export interface FailureRule {
   /**
    * Returns whether an error counts against the server, for example towards its ejection. Return false for a valid
-   * response, such as "not found". This does not decide whether the request is retried.
+   * response, such as your driver's "not found". This does not decide whether the request is retried.
    *
-   * @defaultValue every error counts, except local errors and those of the kind `not-yet`, which never do
+   * @defaultValue every error counts, except a healthy server's refusal, such as status 404 or `not-found`. Local errors
+   * and those of the kind `not-yet` never count
    */
   readonly isFailure?: (error: unknown) => boolean;
 }
@@ -116,7 +117,7 @@ export function beginAttempts<Context>(
   const budget = resolveBudget(balancer, clock, options.budget);
   const signal = checkSignal(options.signal);
   const isFailure = options.isFailure && checkFunction('isFailure', options.isFailure);
-  const isAnswer = isFailure && ((error: unknown) => !countsAsFailure(isFailure, error));
+  const isAnswer = isFailure ? (error: unknown) => !countsAsFailure(isFailure, error) : isCallersMistake;
   budget.deposit();
   const rules = { budget, maxAttempts, clock, signal, mayBeDone, isAnswer, defaults: defaultLimits(options) };
   return new AttemptTracker(balancer as Balancer<Context>, context, rules);

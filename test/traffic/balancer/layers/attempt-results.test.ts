@@ -104,6 +104,17 @@ it.each([
   expect(ejected).toHaveLength(isFailure ? 1 : 0);
 });
 
+it.each([
+  [404, 0],
+  [503, 1],
+])('a thrown status %i in `retrying` ejects %i servers', async (status, count) => {
+  const clock = new VirtualClock();
+  const { balancer, ejected } = ejectionOf(clock, 'ab');
+  const send = () => Promise.reject(Object.assign(new Error('refused'), { status }));
+  for (let i = 0; i < 10; i++) await retrying(balancer, send, { maxAttempts: 1, clock }).catch(() => {});
+  expect(ejected).toHaveLength(count);
+});
+
 it('an `isFailure` that throws counts the error, and releases the server', async () => {
   const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warnings.mockRestore());
