@@ -6,8 +6,9 @@
 import { checkBytes } from '../core/bytes.ts';
 import { MAX_COUNT_BYTES, readCount, writeCount } from '../core/counts.ts';
 import { InvalidOptionError, MalformedError } from '../core/errors.ts';
+import { NotEncodableError } from './encode-error.ts';
 import { numberView } from './number-view.ts';
-import { decodeText, encodeText, equalsAscii } from './utf8.ts';
+import { decodeText, encodeText, equalsAscii, LONE_SURROGATE } from './utf8.ts';
 
 /** `ByteWriter.begin` releases a buffer larger than this, so that one huge message does not pin memory permanently. */
 const MAX_RETAINED_BYTES = 4 << 20;
@@ -71,10 +72,11 @@ export class ByteWriter {
     this.#used += 1 + text.length;
   }
 
-  /** Writes a string as UTF-8, with a four-byte length prefix. A lone surrogate becomes U+FFFD. */
+  /** Writes a string as UTF-8, with a four-byte length prefix. @throws NotEncodableError for a lone surrogate */
   text(text: string): void {
     this.#reserve(4 + 3 * text.length);
     const written = encodeText(text, this.#bytes, this.#used + 4);
+    if (written !== text.length && !text.isWellFormed()) throw new NotEncodableError('', LONE_SURROGATE);
     this.#view.setUint32(this.#used, written);
     this.#used += 4 + written;
   }

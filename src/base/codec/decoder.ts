@@ -1,6 +1,5 @@
 /** The MessagePack decoder. The hexadecimal constants are type bytes from the MessagePack specification. */
 import { MalformedError } from '../core/errors.ts';
-import { warnOnToString } from './not-a-buffer.ts';
 import { numberView } from './number-view.ts';
 import { decodeText, KeyCache } from './utf8.ts';
 
@@ -157,7 +156,7 @@ export class Decoder {
 
   #readBinary(length: number): Uint8Array {
     const start = this.#advance(length);
-    return warnOnToString(new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + start, length));
+    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset + start, length);
   }
 
   /** Reads an unsigned integer of 1, 2 or 4 bytes, for a `width` of 0, 1 or 2. */

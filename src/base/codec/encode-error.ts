@@ -1,6 +1,7 @@
 import { isBytes } from '../core/bytes.ts';
 import { QuorateError } from '../core/errors.ts';
 import { isPlain } from '../core/is-plain.ts';
+import { isEncodableText, LONE_SURROGATE } from './utf8.ts';
 
 /**
  * A value cannot be encoded: it is too large, is nested too deeply, or contains an unsupported type. The supported
@@ -57,7 +58,9 @@ function findProblem(value: unknown, path: string, depthLeft: number, cause: unk
   for (const [key, child] of Object.entries(value)) {
     const name = pathTo(path, key);
     if (key === '__proto__') return new NotEncodableError(name, 'is a key that is not allowed', cause);
-    const found = child === undefined ? null : checkChild(child, name);
+    if (child === undefined) continue;
+    if (!isEncodableText(key)) return new NotEncodableError(path, `has a key that ${LONE_SURROGATE}`, cause);
+    const found = checkChild(child, name);
     if (found !== null) return found;
   }
   return null;
@@ -66,8 +69,9 @@ function findProblem(value: unknown, path: string, depthLeft: number, cause: unk
 function problemOf(value: unknown): string | null {
   switch (typeof value) {
     case 'boolean':
-    case 'string':
       return null;
+    case 'string':
+      return isEncodableText(value) ? null : LONE_SURROGATE;
     case 'number':
       return Number.isFinite(value) ? null : `is ${value}; numbers must be finite`;
     case 'object':

@@ -25,8 +25,8 @@ export interface MessagePackOptions {
 /**
  * A MessagePack codec whose decoder is safe for untrusted bytes. It encodes null, booleans, finite numbers, strings,
  * byte arrays, arrays and plain objects. It omits object fields that are undefined, and rejects all other values. -0
- * becomes 0. Strings should be well-formed Unicode. A lone surrogate becomes U+FFFD in strings of more than 50
- * characters; in shorter strings, it becomes bytes that other languages reject.
+ * becomes 0. A string with a lone surrogate is rejected if it has more than 50 characters. A shorter one arrives
+ * unchanged, but the decoders of other languages reject it.
  *
  * Do not compare values by their bytes: equal objects encode differently if their keys were added in a different order.
  *

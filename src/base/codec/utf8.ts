@@ -2,23 +2,21 @@
  * Fast UTF-8 encoding and decoding for the codecs. Short ASCII strings are converted in a loop, and all others by the
  * native TextEncoder and TextDecoder.
  */
-import { warnOnce } from '../core/report.ts';
 import { encoder } from '../core/utf8.ts';
 
 /** From this length on, the native TextDecoder is faster than a loop. */
 export const MIN_NATIVE_BYTES = 24;
 
 /**
- * In strings up to this length, a lone surrogate is preserved as three bytes, which is invalid UTF-8. In longer strings
- * it becomes U+FFFD. This matches `@msgpack/msgpack`, and must not change: nodes of all versions must decode the same
- * strings.
+ * Stored format: in strings up to this length, a lone surrogate is preserved as three bytes, which is invalid UTF-8.
+ * Journals and snapshots hold such strings, so they must decode and encode again. Decoders reject a longer one.
  */
 const MAX_SURROGATE_CHARS = 50;
 /** The maximum encoded size of a string whose lone surrogates are preserved: three bytes for each character. */
 const MAX_SURROGATE_BYTES = 150;
 
-const SURROGATE_WARNING =
-  'a lone surrogate was encoded as U+FFFD; cut strings between characters, or send them as bytes';
+/** The problem of a string that cannot be encoded as UTF-8. */
+export const LONE_SURROGATE = 'has a lone surrogate; cut strings between characters, or use toWellFormed()';
 
 /** The first of the three bytes that encode a lone surrogate. */
 const SURROGATE_LEAD = 0xed;
@@ -43,14 +41,11 @@ export function encodeText(text: string, bytes: Uint8Array, start: number): numb
   return encoder.encodeInto(text, bytes.subarray(start)).written;
 }
 
-/** Like {@link encodeText}, but preserves lone surrogates in short strings. */
+/** Like {@link encodeText}, but preserves lone surrogates. @throws RangeError unless {@link isEncodableText} */
 export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: number): number {
   const written = encodeText(text, bytes, start);
   if (written === text.length || text.isWellFormed()) return written;
-  if (text.length > MAX_SURROGATE_CHARS) {
-    warnOnce(SURROGATE_WARNING, 'not-encodable', () => SURROGATE_WARNING);
-    return written;
-  }
+  if (text.length > MAX_SURROGATE_CHARS) throw new RangeError(`a string ${LONE_SURROGATE}`);
   let at = start;
   for (const character of text) {
     const code = character.charCodeAt(0);
@@ -60,9 +55,9 @@ export function encodeKeepingSurrogates(text: string, bytes: Uint8Array, start: 
   return written;
 }
 
-/** Whether {@link encodeKeepingSurrogates} would replace a lone surrogate in this string. */
-export function losesSurrogate(text: string): boolean {
-  return text.length > MAX_SURROGATE_CHARS && !text.isWellFormed();
+/** Whether MessagePack can carry this string unchanged. */
+export function isEncodableText(text: string): boolean {
+  return text.length <= MAX_SURROGATE_CHARS || text.isWellFormed();
 }
 
 /**
@@ -114,7 +109,8 @@ function decodeWithSurrogates(bytes: Uint8Array): string | undefined {
       text += String.fromCharCode(0xd000 | ((second & 0x3f) << 6) | (third & 0x3f));
       from = at + 3;
     }
-    return text + nativeDecoder.decode(bytes.subarray(from));
+    text += nativeDecoder.decode(bytes.subarray(from));
+    return isEncodableText(text) ? text : undefined; // a peer must not plant a string that cannot be sent or stored again
   } catch {
     return undefined;
   }

@@ -13,7 +13,7 @@ export function copyData<Value>(value: Value): Value {
   function copy(part: unknown): unknown {
     if (typeof part !== 'object' || part === null) return part;
     if (copies.has(part)) return copies.get(part);
-    if (ArrayBuffer.isView(part) && 'slice' in part) return copyView(part);
+    if (ArrayBuffer.isView(part) && 'slice' in part) return Uint8Array.prototype.slice.call(part);
     const prototype = Object.getPrototypeOf(part) as object | null;
     if (isDate(part) && isPlain(prototype!)) return dateAt(Number(part));
     if (prototype === Set.prototype) return new Set(part as Set<unknown>);
@@ -31,12 +31,6 @@ export function copyData<Value>(value: Value): Value {
     return Object.isFrozen(part) ? Object.freeze(fields) : fields;
   }
   return copy(value) as Value;
-}
-
-/** Copies a typed array, with the `toString` by which decoded bytes warn. */
-function copyView(view: ArrayBufferView): Uint8Array {
-  const [copy, toString] = [Uint8Array.prototype.slice.call(view), Object.getOwnPropertyDescriptor(view, 'toString')];
-  return toString === undefined ? copy : Object.defineProperty(copy, 'toString', toString);
 }
 
 /**

@@ -11,11 +11,12 @@ export function isError(value: unknown): value is Error {
  * Node.js throws such an error, with an empty message, when no address of a host can be reached.
  */
 export function reasonOf(error: unknown): string {
-  if (!isError(error)) return safeString(error);
+  // Reasons travel in reports and replies, and a codec refuses a message that quotes half of a character.
+  if (!isError(error)) return safeString(error).toWellFormed();
   const { errors, code } = error as { readonly errors?: unknown; readonly code?: unknown };
   const reasons = Array.isArray(errors) ? [...new Set(errors.map(reasonOf))].join('; ') : '';
   const parts = [error.message, reasons].filter((part) => part !== '');
-  return parts.join(': ') || (typeof code === 'string' ? code : error.name);
+  return parts.join(': ').toWellFormed() || (typeof code === 'string' ? code : error.name);
 }
 
 /** Like `String(value)`, but does not throw for an object without a prototype. */

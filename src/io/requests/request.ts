@@ -29,7 +29,7 @@ import { errorOfEnvelope } from './request-error.ts';
 import { RequestServer, type RequestContext, type RequestHandler, type ServerOptions } from './serve.ts';
 import { trace, traced, type TracedRequest } from './traced.ts';
 
-export { RequestError, UNSTATED_OUTCOME } from './request-error.ts';
+export { RequestError } from './request-error.ts';
 
 /** Options of {@link openRequests}. */
 export interface RequestsOptions extends LogOptions {
@@ -41,13 +41,6 @@ export interface RequestsOptions extends LogOptions {
    * @defaultValue none: requests fail at once with `not-served`, until {@link Requests.serve} sets a handler
    */
   readonly handler?: RequestHandler;
-  /**
-   * Set this on the serving side if the handler has more than one effect. An error that it only passes on then reaches
-   * the requester with the outcome `unknown`. A `RequestError` that the handler creates keeps its outcome.
-   *
-   * @defaultValue false: an error keeps its outcome, which describes only the handler's last call
-   */
-  readonly multiStep?: boolean;
   /**
    * Called for each bug in a handler, such as throwing an error that is not a `QuorateError`. The requester gets the
    * code `internal`, without the error's message.
@@ -85,7 +78,7 @@ export interface RequestsOptions extends LogOptions {
   readonly random?: () => number;
 }
 
-const KEYS = 'clock handler multiStep onError log timeoutMs maxPending maxServing maxServingPerPeer random';
+const KEYS = 'clock handler onError log timeoutMs maxPending maxServing maxServingPerPeer random';
 
 /** Options of one request. */
 export interface RequestOptions {
@@ -132,7 +125,7 @@ export interface Requests extends AsyncDisposable {
    * is full), `closed`
    * @throws With outcome `unknown`: `timeout`, `connection-lost`, `closed` (closed while the request waited),
    * `internal` (the handler failed), `reply-dropped` (the peer could not send its answer)
-   * @throws RequestError with the code and outcome that the handler of the peer gave
+   * @throws RequestError with the code that the handler of the peer gave; {@link RequestHandler} describes its outcome
    * @throws `signal.reason` if the signal aborts. A request that was sent may still take effect
    */
   request(to: NodeId, body: unknown, options?: RequestOptions): Promise<unknown>;
@@ -160,7 +153,9 @@ export interface Requests extends AsyncDisposable {
  */
 export function openRequests(channel: Channel, options: RequestsOptions = {}): Requests {
   checkOptionKeys('openRequests', options, KEYS);
-  return new ChannelRequests(channel, options);
+  const requests = new ChannelRequests(channel, options);
+  requests.expectUserHandlers();
+  return requests;
 }
 
 /** Receives the result of a request. Neither method may throw. */
@@ -245,7 +240,6 @@ export class ChannelRequests implements Requests {
     this.#server = new RequestServer(handler && checkHandler(handler), {
       channel: channel.name,
       maxServing,
-      multiStep: options.multiStep,
       onOverloaded,
       onError: reporter(options, 'a request handler failed', logFields),
       maxServingPerPeer,
@@ -277,6 +271,11 @@ export class ChannelRequests implements Requests {
   /** Changes `maxServing`, of which one peer may use half. @internal */
   limitServing(maxServing: number): void {
     this.#server.setLimits(maxServing, Math.ceil(maxServing / 2));
+  }
+
+  /** See {@link RequestServer.runsUserCode}. @internal */
+  expectUserHandlers(): void {
+    this.#server.runsUserCode = true;
   }
 
   /** The clock for request timeouts. */

@@ -2,6 +2,7 @@
  * Serves incoming requests. A request is identified by its sender, its `id`, and `run`: a random incarnation id that
  * changes when the sender restarts.
  */
+import { sharedSymbol } from '../../base/core/copies.ts';
 import { meaningOf } from '../../base/core/error-meaning.ts';
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
@@ -31,13 +32,23 @@ export interface RequestContext {
 
 /**
  * Answers a request by returning a value or by throwing. A thrown {@link QuorateError} reaches the requester with its
- * code, message and outcome, and with `details` and `retryAfterMs` if set. Any other error arrives as code `internal`
- * with outcome `unknown`, without its message.
+ * code and message, and with `details` and `retryAfterMs` if set. Any other error arrives as code `internal`, without
+ * its message.
+ *
+ * A `RequestError` or `FinalError` that the handler creates keeps its outcome. Any other error arrives with the outcome
+ * `unknown`, because the handler's earlier steps may have had an effect.
  *
  * The body is untrusted: validate it before use. A handler may see a request twice if the channel duplicates messages
  * or the requester retries.
  */
 export type RequestHandler = (body: unknown, context: RequestContext) => unknown;
+
+const OWN_HANDLER = /* @__PURE__ */ sharedSymbol('ownRequestHandler');
+
+/** Marks a library handler that serves a user's `Requests`. Its errors already describe the whole request. */
+export function markOwnHandler(handler: RequestHandler): RequestHandler {
+  return Object.assign(handler, { [OWN_HANDLER]: true });
+}
 
 /** The length to which an error message is truncated if the error does not fit into a transport message. */
 const MAX_MESSAGE_LENGTH = 200;
@@ -48,7 +59,6 @@ export interface ServerOptions {
   readonly channel: string;
   readonly maxServing: number;
   readonly maxServingPerPeer: number;
-  readonly multiStep?: boolean | undefined;
   readonly onError: Report<[request: RequestContext]>;
   /** Called with each request that is refused as `overloaded`. */
   readonly onOverloaded?: ((body: unknown, from: NodeId, message: string) => void) | undefined;
@@ -71,6 +81,8 @@ export class RequestServer {
   repliesDropped = 0;
   /** `null` until a handler is set. */
   handler: RequestHandler | null;
+  /** Whether handlers are a user's, whose steps are unknown, unless {@link markOwnHandler} has marked them. */
+  runsUserCode = false;
   #options: ServerOptions;
   readonly #requests = new ServedRequests<IncomingRequest>();
 
@@ -103,7 +115,8 @@ export class RequestServer {
       this.refuse(from, run, id, 'overloaded', message);
       this.#options.onOverloaded?.(body, from, message);
     } else {
-      this.#begin(handler, body, new IncomingRequest(requester, run, id));
+      const isUsers = this.runsUserCode && !(OWN_HANDLER in this.handler!);
+      this.#begin(handler, body, new IncomingRequest(requester, run, id, isUsers));
     }
   }
 
@@ -198,7 +211,7 @@ export class RequestServer {
 
   #sendError(request: IncomingRequest, error: unknown): void {
     const { from, run, id } = request;
-    const envelope = toErrorEnvelope(this.#options.multiStep === true ? afterUserCode(error) : error, run, id);
+    const envelope = toErrorEnvelope(request.runsUserCode ? afterUserCode(error) : error, run, id);
     const isCancelled = request.aborted && meaningOf(error).kind === 'stopped'; // the handler honored its abort signal
     if (envelope.code === 'internal' && !isCancelled) this.#options.onError(error, request);
     // A rejection withholds the message of its cause, as `internal` does.
@@ -212,12 +225,12 @@ export class RequestServer {
       // The error's `details` cannot be encoded, so it is sent without them below.
     }
     const { details: _, ...rest } = envelope;
-    this.#send(from, { ...rest, message: rest.message.slice(0, MAX_MESSAGE_LENGTH) });
+    this.#send(from, { ...rest, message: rest.message.slice(0, MAX_MESSAGE_LENGTH).toWellFormed() });
   }
 
   /** Answers that a request had no effect. */
   refuse(from: NodeId, run: number, id: number, code: string, message: string): void {
-    this.#send(from, { type: 'error', run, id, code, message, outcome: 'failed' });
+    this.#send(from, { type: 'error', run, id, code, message: message.toWellFormed(), outcome: 'failed' });
   }
 
   #send(to: NodeId, envelope: ErrorEnvelope): void {
@@ -235,15 +248,17 @@ class IncomingRequest implements RequestContext {
   readonly from: NodeId;
   readonly run: number;
   readonly id: number;
+  readonly runsUserCode: boolean;
   next: this | undefined = undefined;
   aborted = false;
   #controller: AbortController | null = null;
 
-  constructor(requester: Requester, run: number, id: number) {
+  constructor(requester: Requester, run: number, id: number, runsUserCode: boolean) {
     this.requester = requester;
     this.from = requester.from;
     this.run = run;
     this.id = id;
+    this.runsUserCode = runsUserCode;
   }
 
   /** Created lazily: most handlers never read the signal, and it costs more than the rest of the request. */
@@ -277,7 +292,8 @@ function toErrorEnvelope(error: unknown, run: number, id: number): ErrorEnvelope
       'the handler threw an error; its message is not sent, so see onError or the log of the serving node';
     return { type: 'error', run, id, code: 'internal', message, outcome: 'unknown' };
   }
-  const { code, message } = error;
+  // A message may quote a string that was cut within a character, which the codec would refuse.
+  const [code, message] = [error.code, error.message].map((text) => String(text).toWellFormed()) as [string, string];
   const details = (error as QuorateError & { readonly details?: unknown }).details;
   const retryAfterMs = retryAfterOf(error);
   const extras = { ...(details !== undefined && { details }), ...(retryAfterMs !== undefined && { retryAfterMs }) };

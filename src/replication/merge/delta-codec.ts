@@ -74,7 +74,7 @@ function writeKey(key: Key): void {
     const isShort = key.length < 256 && isLatin(key);
     writer.byte(isShort ? KEY_SHORT_TEXT : KEY_TEXT);
     if (isShort) writer.ascii(key);
-    else writer.text(key);
+    else writer.text(key.toWellFormed());
   } else if (Number.isSafeInteger(key) && key >= 0) {
     writer.byte(KEY_UINT);
     writer.count(key);

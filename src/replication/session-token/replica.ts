@@ -8,7 +8,7 @@ import { isPlain } from '../../base/core/is-plain.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import { checkClock } from '../../base/core/system.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
-import { afterEffects } from '../../base/core/outcome.ts';
+import { afterEffects, afterUserCode } from '../../base/core/outcome.ts';
 import { checkSignal, waitAtMost } from '../../base/waiting/index.ts';
 import {
   comparePositions,
@@ -162,7 +162,8 @@ export class SessionReplica {
 
   /**
    * Waits until this replica has caught up with the token, makes the call, and returns its value and a new token. If
-   * the call throws an error about the data, such as "not found", send this replica's `token` with the error.
+   * the call throws an error about the data, such as "not found", send this replica's `token` with the error. An error
+   * that the call only passes on gets the outcome `unknown`.
    *
    * @param token - what the client sent; `undefined` or the empty string if it sent none
    * @throws ReplicaBehindError when the replica is still behind after `timeoutMs`; the call was not made
@@ -179,7 +180,12 @@ export class SessionReplica {
     const seen = parseToken(token ?? '');
     await this.#waitForCatchUp(seen, signal);
     this.#format(this.#options.positions([]), 'failed'); // fail before the call if the token would be too large
-    const value = await this.#options.settle(call);
+    let value: Value;
+    try {
+      value = await this.#options.settle(call);
+    } catch (error) {
+      throw afterUserCode(error);
+    }
     const answer = { value, token: this.#tokenFor(seen, token ?? '') };
     try {
       await this.#options.flush();

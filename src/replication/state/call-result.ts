@@ -27,7 +27,7 @@ export type CommandAnswer = SessionAnswer<CallResult>;
 export function toRefusal(thrown: unknown): Refusal {
   const [code, message = thrown, details] = ['code', 'message', 'details'].map((name) => fieldOf(thrown, name));
   const refusal = {
-    code: typeof code === 'string' && code !== '' ? code : 'rejected',
+    code: typeof code === 'string' && code !== '' ? code.toWellFormed() : 'rejected',
     message: `${safeString(message)}${isFrozenError(thrown, safeString(message)) ? '; values of a state are frozen: set a changed copy' : ''}`,
   };
   // Details that are not plain data are left out.
@@ -41,10 +41,10 @@ export function fieldOf(thrown: unknown, name: string): unknown {
 
 /**
  * Converts a value to a string without throwing. `String` itself throws for an object with a data field named
- * `toString`, and a state function may throw such an argument.
+ * `toString`, and a state function may throw such an argument. The result is well-formed, so that it can be encoded.
  */
 function safeString(value: unknown): string {
-  return tryOrUndefined(() => String(value)) ?? 'an object without a text';
+  return tryOrUndefined(() => String(value).toWellFormed()) ?? 'an object without a text';
 }
 
 /** Whether the error is a write to a frozen object, judged by V8's messages. */

@@ -18,7 +18,7 @@ const codec = /* @__PURE__ */ messagePackCodec();
 export function writeValue(writer: ByteWriter, value: unknown): void {
   if (typeof value === 'string') {
     writer.byte(TEXT);
-    writer.text(value);
+    writer.text(value.toWellFormed()); // as `seal` and the keys of collections do
   } else if (isBytes(value)) {
     writer.byte(BYTES);
     writer.block(value);

@@ -2,7 +2,6 @@
 import { isTemporary } from '../../base/core/error-meaning.ts';
 import { isQuorateError, TimeoutError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { afterUserCode } from '../../base/core/outcome.ts';
 import { type LogOptions, type Report } from '../../base/core/report.ts';
 import {
   backOffMs,
@@ -27,31 +26,6 @@ export interface LockOptions extends CallOptions {
    * @defaultValue `Infinity`
    */
   readonly timeoutMs?: number;
-}
-
-/** Options of calls that run a function under a lock. */
-export interface LockRunOptions extends LockOptions {
-  /**
-   * Set this if the function has more than one effect. An error that it only passes on then gets the outcome `unknown`,
-   * so that a `Retry` does not repeat the earlier steps. A `FinalError` or `RequestError` that the function creates
-   * keeps its outcome.
-   *
-   * @defaultValue false: an error keeps its outcome, which describes only the function's last call
-   */
-  readonly multiStep?: boolean;
-}
-
-/** Waits for a lock with the options of a call, and runs a function under it. */
-export async function lockAndRun<Lock, Result>(
-  options: LockRunOptions | undefined,
-  lock: (options?: LockOptions) => Promise<Lock>,
-  run: (lock: Lock) => Promise<Result>,
-): Promise<Result> {
-  if (options?.multiStep === undefined) return run(await lock(options));
-  const { multiStep, ...lockOptions } = options;
-  return run(await lock(lockOptions)).catch((error: unknown) => {
-    throw multiStep ? afterUserCode(error) : error;
-  });
 }
 
 /** The retry backoff of user calls, which resume at most a second after an outage. */

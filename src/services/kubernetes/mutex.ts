@@ -2,7 +2,7 @@ import { holdProcessUntil } from '../../base/waiting/index.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
 import { runWithGrant, type Grant } from '../coordination/recipes/grant.ts';
-import { signalOf, lockAndRun, type LockOptions, type LockRunOptions } from '../coordination/waits.ts';
+import { signalOf, type LockOptions } from '../coordination/waits.ts';
 import { Contender } from './contender.ts';
 import type { LeaseHolder } from './lease.ts';
 import { checkLeaseOptions, type LeaseOptions } from './options.ts';
@@ -53,14 +53,12 @@ export class LeaseMutex {
   /**
    * Waits for the lock, runs `action`, and releases the lock. The lock can be lost meanwhile, so watch the grant's
    * signal.
+   *
+   * An error that `action` passes on gets the outcome `unknown`, so that a `Retry` does not repeat its earlier steps. A
+   * `FinalError` or `RequestError` that `action` creates keeps its outcome.
    */
-  run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockRunOptions): Promise<Result> {
-    const { clock } = this.#remote.settings;
-    return lockAndRun(
-      options,
-      (limits) => this.lock(limits),
-      (grant) => runWithGrant(clock, grant, action),
-    );
+  async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
+    return runWithGrant(this.#remote.settings.clock, await this.lock(options), action);
   }
 
   /**

@@ -1,5 +1,6 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { afterUserCode } from '../../base/core/outcome.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import { toCommitError } from '../../io/sql/database.ts';
 import { classifySqlError, fullReasonOf, hasCode } from '../../io/sql/errors.ts';
@@ -68,7 +69,7 @@ export interface ReplicaRouter<Name extends string = string> extends AsyncDispos
   readOn<Result>(work: (server: Name) => Result | PromiseLike<Result>, options?: ReadRouteOptions): Promise<Result>;
   /**
    * Like {@link write}, for an ORM: `work` gets the name of the primary, and must commit before it returns. `work` is
-   * not retried.
+   * not retried, and an error that it only passes on gets the outcome `unknown`.
    */
   writeOn<Result>(work: (server: Name) => Result | PromiseLike<Result>, options?: RouteOptions): Promise<Result>;
   /**
@@ -204,9 +205,15 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
   ): Promise<Result> {
     checkCall(work, checkOptionKeys('writeOn', options, 'session timeoutMs signal', this.#settings));
     const abandon = (cause: unknown): unknown => toCommitError(databaseUnavailable(cause));
+    let hasBegun = false;
     const run = ({ node }: Route): Promise<Result> =>
-      this.#cluster.running.get(node)!.run(() => work(node as Name), abandon);
-    return this.#call('write', run, options, () => false);
+      this.#cluster.running.get(node)!.run(() => {
+        hasBegun = true;
+        return work(node as Name);
+      }, abandon);
+    return this.#call('write', run, options, () => false).catch((error: unknown) => {
+      throw hasBegun && error !== options.signal?.reason ? afterUserCode(error) : error;
+    });
   }
 
   async noteWrite(session: Session): Promise<void> {

@@ -5,14 +5,13 @@ import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { backOffMs, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
 import { MemberAddresses } from '../../io/driver/member-addresses.ts';
-import { decodeOutput, decodeValue, encodeOutput, encodeValue } from '../../traffic/rpc/codecs.ts';
+import { decodeOutput, decodeValue, encodeOutput, encodeValue, messagePack } from '../../traffic/rpc/codecs.ts';
 import type { CheckedOutputOf, InputOf, Methods, ServiceDefinition } from '../../traffic/rpc/contract.ts';
 import { Endpoint } from '../../traffic/rpc/endpoint.ts';
 import { markCallError } from '../../traffic/rpc/errors.ts';
 import type { Middleware } from '../../traffic/rpc/middleware.ts';
 import type { CallOptions, OutgoingCall } from '../../traffic/rpc/outgoing-call.ts';
 import { serviceClient, type ClientSettings } from '../../traffic/rpc/service-client.ts';
-import { checkSurrogates, messagePack } from '../../traffic/rpc/lone-surrogates.ts';
 import type { CallBody } from '../../traffic/rpc/wire.ts';
 import { checkShards, checkUnary, KEY_FIELD } from './service.ts';
 import type { ShardOwner, Shards } from './shards.ts';
@@ -185,7 +184,7 @@ export class ShardClient implements AsyncDisposable {
     const timeoutMs = Math.min(Math.max(1, Math.ceil(remainingMs)), Number.MAX_SAFE_INTEGER);
     const head = call.head.with(metadata);
     if (owner.id !== this.#id) {
-      const body: CallBody = [head, checkSurrogates(input), timeoutMs];
+      const body: CallBody = [head, input, timeoutMs];
       this.#endCallsIfMoved(owner.shard);
       const { lost } = this.#called.getOrInsertComputed(owner.shard, () => ({
         token: owner.token,

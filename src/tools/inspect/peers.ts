@@ -3,7 +3,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { Transport } from '../../base/core/transport.ts';
-import { openRequests, type Requests } from '../../io/requests/request.ts';
+import { ChannelRequests, type Requests } from '../../io/requests/request.ts';
 
 /** The fields of an HTTP request that one member forwards to another. */
 export interface PeerRequest {
@@ -43,7 +43,7 @@ export class Peers {
   constructor(transport: Transport, clock: Clock, answer: (request: PeerRequest) => Promise<PeerAnswer>) {
     this.id = transport.id;
     const handler = (body: unknown): Promise<PeerAnswer> => answer(parseRequest(body));
-    this.#requests = openRequests(transport.channel(CHANNEL), { clock, handler, maxPending: 256, maxServing: 64 });
+    this.#requests = new ChannelRequests(transport.channel(CHANNEL), { clock, handler, maxPending: 256, maxServing: 64 });
   }
 
   /** Forwards a request to another member. @throws the same errors as `Requests.request` */

@@ -1,14 +1,13 @@
+import { messagePackCodec } from '../../base/codec/messagepack.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { InvalidOptionError, isQuorateError, MalformedError } from '../../base/core/errors.ts';
 import { checkLiveList } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
-import { redirectWarnings, type WarnOnce } from '../../base/core/report.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import { notEncodable } from './errors.ts';
 import { json } from './json.ts';
 import type { ServiceMethod } from './protobuf/reflected.ts';
-import { messagePack } from './lone-surrogates.ts';
 
 /** Encodes the inputs and outputs of calls as bytes, as {@link protobufCodec} does. */
 export interface CallCodec {
@@ -34,6 +33,9 @@ export interface MethodCodecs {
 
 export const PROTOBUF_TYPE = 'application/protobuf';
 export const JSON_TYPE = 'application/json';
+
+/** MessagePack for the values of calls. */
+export const messagePack: Codec = /* @__PURE__ */ messagePackCodec();
 
 const jsonCodecs: MethodCodecs = { input: json, output: json };
 
@@ -84,16 +86,12 @@ export function preferredCodecs(
   return serviceCodec === undefined ? clientCodecs : [serviceCodec, ...clientCodecs];
 }
 
-/** Wraps a method's codecs (MessagePack by default) so that their warnings go to the owning client or server. */
+/** MERGE STUB: delete it with its last caller. */
 export function withWarnings(
-  warnOnce: WarnOnce,
+  _unused: unknown,
   codecs: MethodCodecs = { input: messagePack, output: messagePack },
 ): MethodCodecs {
-  const wrap = (codec: Codec): Codec => ({
-    encode: (value) => redirectWarnings(warnOnce, () => codec.encode(value)),
-    decode: (bytes) => redirectWarnings(warnOnce, () => codec.decode(bytes)),
-  });
-  return { ...codecs, input: wrap(codecs.input), output: wrap(codecs.output) };
+  return codecs;
 }
 
 /** Encodes a value. `null` and `undefined` bypass the codec, which may not support them, and yield `null`. */

@@ -2,16 +2,15 @@ import { NotEncodableError, pathTo } from '../../base/codec/encode-error.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { MalformedError } from '../../base/core/errors.ts';
-import { findJsonChange, typeOf, checkJsonChange } from '../../base/core/json-loss.ts';
-import { warnOnce, type WarningOwner } from '../../base/core/report.ts';
+import { findJsonChange, typeOf } from '../../base/core/json-loss.ts';
 import { decoder, encoder } from '../../base/core/utf8.ts';
 
 /**
- * The JSON codec for calls. It refuses bytes, maps, sets and bigints. Other values that JSON lacks, such as `NaN`, are
- * written as `JSON.stringify` does, with a warning. Objects go through their `toJSON`, and lose their methods.
+ * The JSON codec for calls. It refuses the values that JSON lacks, such as bytes, maps, bigints and `NaN`. Objects go
+ * through their `toJSON`, and lose their methods.
  */
 export const json: Codec = {
-  encode: (value) => encoder.encode(stringify(value, warnOfChange)),
+  encode: (value) => encoder.encode(stringify(value)),
   decode(bytes) {
     try {
       return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes)) as unknown;
@@ -22,15 +21,20 @@ export const json: Codec = {
 };
 
 /**
- * Warns if JSON has converted a part of a value that no schema restores, such as a `Date` in a `type<T>()`. The codec
- * itself refuses or reports the values that lose data.
+ * Refuses a value that JSON converts, such as a `Date`. Use it where no schema restores the value, as in a `type<T>()`.
  *
- * @param value - a value that has been encoded
+ * @param value - a value that has been encoded, and is therefore not circular
+ * @throws NotEncodableError
  */
-export function warnOfConversion(value: unknown, label: () => string, owner: WarningOwner): void {
-  if (findJsonChange(value, true) !== undefined && findJsonChange(value, false) === undefined)
-    checkJsonChange(value, { label: label(), owner, isTyped: true });
+export function checkUnconverted(value: unknown): void {
+  const change = findJsonChange(value, true);
+  if (change === undefined) return;
+  const remedy = 'send plain data, or restore it with a schema';
+  throw new NotEncodableError(change.path.replace(/^\./, ''), `is ${change.problem}; ${remedy}`);
 }
+
+/** MERGE STUB: call {@link checkUnconverted} instead. */
+export const warnOfConversion = (value: unknown, ..._unused: unknown[]): void => checkUnconverted(value);
 
 /** Matches JSON strings and numbers. Strings are matched so that digits inside them are skipped. */
 export const JSON_TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
@@ -76,44 +80,29 @@ export function toJsonText(value: unknown): string {
 
 /** Refuses what {@link toJsonText} refuses, except bigints. @throws NotEncodableError */
 export function checkJsonWithBigints(value: unknown): void {
-  stringify(value, undefined, true);
+  stringify(value, true);
 }
 
 type Holder = Readonly<Record<string, unknown>>;
 
-/**
- * Like `JSON.stringify`, but throws for values that JSON cannot represent.
- *
- * @param onChange - if set, it is called instead of throwing for minor conversions, such as `NaN` to `null`
- */
-function stringify(root: unknown, onChange?: (root: unknown, problem: string) => void, skipsBigints = false): string {
-  let fatalProblem: string | undefined;
+/** Like `JSON.stringify`, but throws for values that JSON cannot represent. */
+function stringify(root: unknown, skipsBigints = false): string {
+  let problem: string | undefined;
   try {
     const text = JSON.stringify(root ?? null, function (this: Holder, key, value: unknown) {
       if (skipsBigints && typeof value === 'bigint') return null;
-      const problem = problemOf(this, key, value);
-      if (problem === undefined) return value;
-      if (onChange === undefined || losesContents(value) || isBytes(this[key]))
-        throw new TypeError((fatalProblem = problem));
-      onChange(root, problem);
+      problem = problemOf(this, key, value);
+      if (problem !== undefined) throw new TypeError(problem);
       return value;
     }) as string | undefined;
     return text ?? 'null';
   } catch (cause) {
-    throw explain(root, fatalProblem, cause);
+    throw explain(root, problem, cause);
   }
 }
 
-function losesContents(value: unknown): boolean {
-  return ArrayBuffer.isView(value) || /^(Map|Set|ArrayBuffer|BigInt)$/.test(typeOf(value));
-}
-
-function warnOfChange(root: unknown, problem: string): void {
-  warnOnce(problem, 'not-encodable', () => `JSON has changed a value of a call: ${explain(root, problem).message}`);
-}
-
 /** Walks the value again to find a problem's path, so that the fast path need not track paths. */
-function explain(root: unknown, targetProblem: string | undefined, cause?: unknown): NotEncodableError {
+function explain(root: unknown, targetProblem: string | undefined, cause: unknown): NotEncodableError {
   const paths = new Map<unknown, string>();
   let error: NotEncodableError | undefined;
   try {

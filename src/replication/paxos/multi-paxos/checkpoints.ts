@@ -7,7 +7,7 @@ import type { CheckpointPiece } from '../../../base/core/journal.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkpoint, chunksOf } from '../../../io/driver/checkpoint.ts';
 import { advisedPayloadBytes, groupChannelName } from '../../../io/driver/group.ts';
-import { openRequests, type Requests } from '../../../io/requests/request.ts';
+import { ChannelRequests, type Requests } from '../../../io/requests/request.ts';
 import type { SentData } from '../../log/link-watch.ts';
 import { CheckpointDownload } from './checkpoint-download.ts';
 import type { MultiPaxosOutput, SnapshotHeader } from './commands.ts';
@@ -61,7 +61,7 @@ export class CheckpointTransfers {
     this.#options = options;
     const { transport, group, clock, journal, onError, log } = options;
     const channel = transport.channel(groupChannelName(group, 'checkpoints'));
-    this.#requests = openRequests(channel, {
+    this.#requests = new ChannelRequests(channel, {
       clock,
       onError,
       log,

@@ -4,6 +4,7 @@ import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asInterruption, asReasonOf, asRefusal } from '../../../base/core/interruption.ts';
+import { afterUserCode } from '../../../base/core/outcome.ts';
 import { holdProcess, linkAbort, runObserved, unlessAborted, holdProcessUntil } from '../../../base/waiting/index.ts';
 import { throttleReports } from '../../../io/client/errors.ts';
 import { holdersOf } from '../drain.ts';
@@ -249,7 +250,7 @@ export function runSupervised<Result>(
 
 /**
  * Runs an action under a lock, then releases the lock. Keeps the process alive, since the action may be waiting only
- * for the lock's loss.
+ * for the lock's loss. An error that the action passes on says nothing about its earlier steps.
  */
 export async function runWithGrant<Result>(
   clock: Clock,
@@ -260,6 +261,8 @@ export async function runWithGrant<Result>(
   try {
     const activity = () => ({ code: `the holder of ${grant.key.slice(0, grant.key.lastIndexOf('/'))}` });
     return await runObserved(clock, activity, () => checkHandler('action', action)(grant));
+  } catch (error) {
+    throw afterUserCode(error);
   } finally {
     release();
     await grant.release();

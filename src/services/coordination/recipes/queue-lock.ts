@@ -9,7 +9,7 @@ import { after } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { Entry } from '../entry.ts';
 import type { CoordinationStore } from '../store.ts';
-import { retryCall, signalOf, withLockOptions, lockAndRun, type LockOptions, type LockRunOptions } from '../waits.ts';
+import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.ts';
 import { runSupervised, unlessClosing, type Grant } from './grant.ts';
 import { readTicketRevision, type QueueTicket } from './queue-ticket.ts';
 import type { TicketKind, Queue, QueuePosition } from './queue.ts';
@@ -111,13 +111,12 @@ export class QueueLock {
   /**
    * Waits for the lock, runs `action`, and releases the lock. The lock can be lost meanwhile, so watch the grant's
    * signal. Work that `action` does not await, such as a returned list of promises, continues without the lock.
+   *
+   * An error that `action` passes on gets the outcome `unknown`, so that a `Retry` does not repeat its earlier steps. A
+   * `FinalError` or `RequestError` that `action` creates keeps its outcome.
    */
-  run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockRunOptions): Promise<Result> {
-    return lockAndRun(
-      options,
-      (limits) => this.lock(limits),
-      (grant) => runSupervised(this.store, grant, action),
-    );
+  async run<Result>(action: (grant: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
+    return runSupervised(this.store, await this.lock(options), action);
   }
 
   #wait(signal: AbortSignal | undefined): Promise<Grant> {

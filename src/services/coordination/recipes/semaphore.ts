@@ -8,9 +8,7 @@ import {
   retryWhenLost,
   signalOf,
   withLockOptions,
-  lockAndRun,
   type LockOptions,
-  type LockRunOptions,
 } from '../waits.ts';
 import { runFiniteWait } from './holders.ts';
 import { runSupervised, unlessClosing, type Grant } from './grant.ts';
@@ -113,13 +111,14 @@ export class Semaphore {
     }).then((permit) => permit && unlessClosing(this.#store, permit));
   }
 
-  /** Waits for a permit, runs `action`, and releases the permit. */
-  run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockRunOptions): Promise<Result> {
-    return lockAndRun(
-      options,
-      (limits) => this.acquire(limits),
-      (permit) => runSupervised(this.#store, permit, action),
-    );
+  /**
+   * Waits for a permit, runs `action`, and releases the permit.
+   *
+   * An error that `action` passes on gets the outcome `unknown`, so that a `Retry` does not repeat its earlier steps. A
+   * `FinalError` or `RequestError` that `action` creates keeps its outcome.
+   */
+  async run<Result>(action: (permit: Grant) => Result | Promise<Result>, options?: LockOptions): Promise<Result> {
+    return runSupervised(this.#store, await this.acquire(options), action);
   }
 
   /** Takes permits for a batch of this process's waiters. Queues at the turnstile unless there are permits to spare. */

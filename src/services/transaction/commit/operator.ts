@@ -6,7 +6,7 @@ import { systemClock } from '../../../base/core/system.ts';
 import type { Channel, Transport } from '../../../base/core/transport.ts';
 import { retryTemporary } from '../../../base/waiting/index.ts';
 import { groupChannelName } from '../../../io/driver/group.ts';
-import { openRequests, type Requests } from '../../../io/requests/request.ts';
+import { ChannelRequests, type Requests } from '../../../io/requests/request.ts';
 import type { ResolvedCommitNodeOptions } from './node-options.ts';
 import type { CommitNode, CommitNodeStatus } from './node.ts';
 import { checkTransaction, decision as parseDecision } from './names.ts';
@@ -64,7 +64,7 @@ export function serveOperators(
     const all = { inDoubt, stuck, waiting, settlements: node.settlements().toReversed() };
     return Object.fromEntries(Object.entries(all).map(([name, list]) => [name, list.slice(0, MAX_SHOWN)]));
   };
-  return openRequests(channelOf(options.transport, options.group), {
+  return new ChannelRequests(channelOf(options.transport, options.group), {
     ...pickOptions(options, 'clock onError log'),
     handler,
   });
@@ -94,7 +94,7 @@ export class CommitOperator implements AsyncDisposable {
   constructor(transport: Transport, options: CommitOperatorOptions = {}) {
     const { group = 'two-phase-commit', timeoutMs = 5000, clock = systemClock } = options;
     checkOptionKeys('CommitOperator', options, 'group timeoutMs clock');
-    this.#requests = openRequests(channelOf(transport, group), { timeoutMs, clock });
+    this.#requests = new ChannelRequests(channelOf(transport, group), { timeoutMs, clock });
     this.#clock = clock;
     this.#timeoutMs = timeoutMs;
   }

@@ -9,7 +9,7 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { systemRandom, systemRandomId } from '../../../base/core/system.ts';
 import { hashKey128 } from '../../../base/hashing/key.ts';
 import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
-import { RequestError, UNSTATED_OUTCOME } from '../../../io/requests/request.ts';
+import { RequestError } from '../../../io/requests/request.ts';
 import { abortErrorOf, type ServedCall } from '../call-context.ts';
 import { streamsOutput } from '../contract.ts';
 import { errorForCaller } from '../errors.ts';
@@ -37,7 +37,7 @@ export interface IdempotencyStore {
 }
 
 /** A call with an idempotency key. */
-export interface KeyedCall {
+interface KeyedCall {
   /** The call's service, method, owner and idempotency key, as JSON. */
   readonly name: string;
   /** A checksum of the input, to detect a key that is reused with different input. */
@@ -93,14 +93,7 @@ export const keyReused = (): RequestError =>
 export const resultNotKept = (detail: string): RequestError =>
   new RequestError('result-not-kept', `this idempotency key was already used ${detail}`, { outcome: 'unknown' });
 
-/**
- * Whether an error releases the idempotency key, so that a retry runs the handler again. Compatibility: a subclass of
- * `RequestError` that does not state its outcome keeps the key, because the handler may have had an effect.
- */
-export const freesKey = (callerError: QuorateError, hasBegun: boolean): boolean =>
-  callerError.outcome === 'failed' && !(hasBegun && UNSTATED_OUTCOME in callerError);
-
-export const STREAM_REPLAY_HINT = 'for a stream, which cannot be replayed; use a new key';
+const STREAM_REPLAY_HINT = 'for a stream, which cannot be replayed; use a new key';
 const CHECK_EFFECT_HINT = 'check its effect before you use a new key';
 
 const ignoreConflict = (error: unknown): null => {
@@ -226,7 +219,7 @@ export class StoredKeys {
       return output;
     } catch (error) {
       const callerError = errorForCaller(context.causeOf(error), context.hasBegun);
-      if (context.hasBegun && !freesKey(callerError, true))
+      if (context.hasBegun && callerError.outcome !== 'failed')
         bytes = this.#encode(record, () => storedError(callerError));
       throw error;
     } finally {

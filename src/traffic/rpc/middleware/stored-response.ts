@@ -33,9 +33,8 @@ interface StoredOutput {
 /**
  * Converts a handler's output for storage.
  *
- * An output that the server has already parsed with its schema (`isParsed`) must not be replayed by a server without
- * `parseOutput: 'server'`, because the client would parse it a second time. So it is stored in the `parsed` field of an
- * error record, and such a server replays the error instead.
+ * Stored format: an output that its schema has parsed (`isParsed`) is in the `parsed` field of an error record. A server
+ * of 1.1.0 without `parseOutput` replays that error, and not the output, which its client would parse a second time.
  *
  * @throws NotEncodableError
  */
@@ -51,7 +50,7 @@ export function storedOutput(output: unknown, isParsed = false): StoredResponse 
 /** Converts a handler's error for storage. @throws NotEncodableError */
 export function storedError(error: QuorateError & { readonly details?: unknown }): StoredResponse {
   const { code, message, details } = error;
-  return { code, message, ...outcomeFields(error), details: pack(details) };
+  return { code, message: message.toWellFormed(), ...outcomeFields(error), details: pack(details) };
 }
 
 function restoreOutput({ output, buffers }: StoredOutput): unknown {
@@ -60,10 +59,14 @@ function restoreOutput({ output, buffers }: StoredOutput): unknown {
   return message.output;
 }
 
-/** Returns the output, or throws the error. @param parse - set if this server sends parsed outputs */
+/**
+ * Returns the output, or throws the error.
+ *
+ * @param parse - applies the method's output schema to an output that was stored without it, and may hold other fields
+ */
 export function replay(response: StoredResponse, parse?: (output: unknown) => unknown): unknown {
   if ('output' in response) return parse ? parse(restoreOutput(response)) : restoreOutput(response);
-  if (parse && response.parsed) return restoreOutput(response.parsed);
+  if (response.parsed !== undefined) return restoreOutput(response.parsed);
   const { code, message, outcome, details } = response;
   throw afterEffects(
     response.afterEffects === true,

@@ -2,7 +2,6 @@ import type { Codec } from '../../../base/core/codec.ts';
 import { InvalidOptionError, isQuorateError, MalformedError } from '../../../base/core/errors.ts';
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { warn } from '../../../base/core/report.ts';
 import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.ts';
 import { protoJsonCodec } from './json/codec.ts';
 import { readMessage, withoutDefaults, type ProtoDecodeOptions, type MessageValues } from './read.ts';
@@ -34,9 +33,10 @@ export interface ProtobufOptions {
   readonly int64?: 'number' | 'bigint';
   /**
    * Whether a received binary message keeps the fields that your `.proto` file lacks. They are sent again with the
-   * message or a spread copy of it, so a read-modify-write does not erase newer fields.
+   * message or a spread copy of it, so a read-modify-write does not erase newer fields. They are never sent
+   * as part of another message type. Pass `false` in a gateway that must forward only the fields that it knows.
    *
-   * @defaultValue false
+   * @defaultValue true
    */
   readonly keepUnknownFields?: boolean;
 }
@@ -46,13 +46,12 @@ export interface ProtobufOptions {
  * for a service made by `defineService`.
  *
  * Services and methods are matched by name, and the file may capitalize the first letter: `stock/reserve` matches
- * `rpc Reserve` in `service Stock`. If several packages have that service, the first is used with a warning. To choose
- * another, include the package in the name of your service. Methods that are not in the file keep using JSON or
- * MessagePack.
+ * `rpc Reserve` in `service Stock`. If several packages have that service, include the package in the name of your
+ * service, or servers and clients throw. Methods that are not in the file keep using JSON or MessagePack.
  *
  * Handlers and clients get plain objects: enums are strings, and the option `int64` sets the type of 64-bit integers. A
- * value of another type, such as `'42'` or `null` for a number, is converted with a warning. One that would arrive with
- * another meaning is rejected with the code `not-encodable` and the path of its field.
+ * value of another type is converted if that is exact, such as `'42'` for a number. Any other is rejected with the code
+ * `not-encodable` and the path of its field.
  *
  * @throws InvalidOptionError
  */
@@ -64,24 +63,13 @@ export function protobufCodec(root: ProtobufRoot, options: ProtobufOptions = {})
     type: PROTOBUF_TYPE,
     of(service, name) {
       const services = servicesNamed(root, service);
-      const methods = (services.length > 1 ? resolveAmbiguous(root, service, services) : services[0])?.methods ?? {};
+      if (services.length > 1)
+        throw new InvalidOptionError('the service name', service, `a full name: ${services.map(nameOf).join(' or ')}`);
+      const methods = services[0]?.methods ?? {};
       const method = getOwn(methods, name) ?? getOwn(methods, capitalize(name));
       return method && methodCodecs(method, decodeOptions);
     },
   };
-}
-
-/** Resolves an ambiguous service name to the first match of `protobufjs`, which applications may rely on, and warns. */
-function resolveAmbiguous(root: ProtobufRoot, name: string, services: readonly Service[]): Service {
-  const first = root.lookup(name) ?? root.lookup(capitalize(name));
-  const chosen = services.find((service) => service === first) ?? services[0]!;
-  const all = services.map(nameOf).join(' or ');
-  warn(
-    {},
-    'invalid-option',
-    `the service name ${name} can mean ${all}, and ${nameOf(chosen)} is used; give the full name`,
-  );
-  return chosen;
 }
 
 /** Checks that the argument is a `protobufjs` root. @throws InvalidOptionError */
@@ -91,7 +79,7 @@ export function checkRoot(root: ProtobufRoot): void {
 }
 
 /** Validates the decoding options, and applies the defaults. @throws InvalidOptionError */
-export function decodeOptionsOf({ int64 = 'number', keepUnknownFields = false }: ProtobufOptions): ProtoDecodeOptions {
+export function decodeOptionsOf({ int64 = 'number', keepUnknownFields = true }: ProtobufOptions): ProtoDecodeOptions {
   if (!['number', 'bigint'].includes(int64)) throw new InvalidOptionError('int64', int64, "'number' or 'bigint'");
   return { int64, keepUnknownFields: checkBoolean('keepUnknownFields', keepUnknownFields) };
 }

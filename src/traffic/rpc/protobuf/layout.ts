@@ -35,6 +35,8 @@ export interface FieldInfo extends Pick<Field, 'name' | 'repeated' | 'required'>
 
 /** The fields of a message type, indexed once. */
 export interface Layout {
+  /** The full name of the message type. */
+  readonly typeName: string;
   /** One entry for each field of the message. */
   readonly slots: readonly FieldInfo[];
   readonly required: readonly FieldInfo[];
@@ -42,6 +44,8 @@ export interface Layout {
   /** The fields by JSON name and by `.proto` name, both of which ProtoJSON accepts. */
   readonly byJsonKey: ReadonlyMap<string, FieldInfo>;
   readonly names: ReadonlySet<string>;
+  /** The fields by {@link looseNameOf}. */
+  readonly byLooseName: ReadonlyMap<string, FieldInfo>;
   /** The name of a well-known type that has its own form in JSON. All wrappers are `Wrapper`. */
   readonly wellKnownType: string | undefined;
 }
@@ -60,15 +64,22 @@ function createLayout(type: MessageType): Layout {
   const entriesBy = <Key>(keyOf: (field: Field) => Key) => slots.map((info) => [keyOf(info.field), info] as const);
   const name = wellKnownName(type);
   return {
+    typeName: type.fullName,
     slots,
     required: slots.filter(({ required }) => required),
     byId: Object.fromEntries(entriesBy(({ id }) => id)),
     byJsonKey: new Map([...entriesBy(protoNameOf), ...entriesBy(jsonNameOf)]),
     names: new Set(Object.keys(type.fields)),
+    byLooseName: new Map(slots.map((info) => [looseNameOf(info.name), info])),
     wellKnownType: isWrapper(name)
       ? 'Wrapper'
       : /^(Any|Duration|FieldMask|ListValue|Struct|Timestamp|Value)$/.exec(name)?.[0],
   };
+}
+
+/** Normalises a name, so that `user_id` and `userId` compare equal. */
+export function looseNameOf(name: string): string {
+  return name.replaceAll('_', '').toLowerCase();
 }
 
 function defaultValueOf({ type, resolvedType, typeDefault }: Field): unknown {

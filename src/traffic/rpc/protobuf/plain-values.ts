@@ -20,7 +20,7 @@ export function isPlainValue(type: MessageType, value: unknown): boolean {
   if (wellKnownType === 'FieldMask') return typeof value === 'string' || Array.isArray(value);
   if (wellKnownType === 'ListValue') return Array.isArray(value);
   if (wellKnownType === 'Value')
-    return isObject(value) ? !hasKind(type, value) && hasOtherKeys(type, value) : value !== undefined;
+    return isObject(value) ? !hasKind(type, value) && (hasOtherKeys(type, value) || isEmpty(value)) : value !== undefined;
   if (wellKnownType !== 'Struct' || !isObject(value)) return false;
   // A Struct in message form is `{ fields: { name: Value } }`, but a native object may have a key `fields` too. Tell
   // them apart by whether the entries look like `Value` messages.
@@ -37,18 +37,22 @@ function hasKind(type: MessageType, value: unknown): boolean {
   return isObject(value) && layoutOf(type).slots.some(({ name }) => (value[name] ?? null) !== null);
 }
 
-/**
- * Whether an object has keys that are not fields. Ignores the markers that other libraries add: the type name, and
- * `kind` on a `Value`.
- */
+function isEmpty(value: MessageValues): boolean {
+  return Reflect.ownKeys(value).length === 0;
+}
+
+/** Whether an object has keys that are neither fields nor markers. */
 function hasOtherKeys(type: MessageType, value: MessageValues): boolean {
+  const { names } = layoutOf(type);
+  return Object.keys(value).some((key) => !names.has(key) && holdsData(value, key) && !isMarker(type, value, key));
+}
+
+/** Whether another library has added a key to a message: the type name, or `kind` on a `Value`. */
+export function isMarker(type: MessageType, value: MessageValues, key: string): boolean {
   const { names, wellKnownType } = layoutOf(type);
-  return Object.keys(value).some((key) => {
-    if (names.has(key) || !holdsData(value, key)) return false;
-    const name = value[key] as string;
-    if (key === 'kind' && wellKnownType === 'Value') return !(names.has(name) && name in value);
-    return !(key.startsWith('$') && name === nameOf(type));
-  });
+  const name = value[key] as string;
+  if (key === 'kind' && wellKnownType === 'Value') return names.has(name) && name in value;
+  return key.startsWith('$') && name === nameOf(type);
 }
 
 /** Whether a property holds data: it is an own property, and neither `undefined` nor a function. */

@@ -10,10 +10,21 @@ import { DELIMITED, GROUP, malformedError, WireReader } from './wire-reader.ts';
  * The property under which a decoded message keeps the raw bytes of fields that are not in the `.proto` file. It is a
  * symbol, so it survives an object spread, but untrusted JSON input cannot set it.
  */
-export const UNKNOWN_FIELDS = /* @__PURE__ */ Symbol.for('quorate.unknownFields');
+const UNKNOWN_FIELDS = /* @__PURE__ */ Symbol.for('quorate.unknownFields');
 
 /** A decoded message. */
-export type MessageValues = Record<string, unknown> & { [UNKNOWN_FIELDS]?: Uint8Array[] };
+export type MessageValues = Record<string, unknown> & {
+  [UNKNOWN_FIELDS]?: { readonly typeName: string; readonly chunks: Uint8Array[] };
+};
+
+/**
+ * The unknown fields to send with a message. A request may be spread into a message of another type, in which the same
+ * field numbers would let the caller set fields that its request does not have.
+ */
+export function unknownFieldsOf(type: MessageType, values: MessageValues): Uint8Array[] | undefined {
+  const unknown = values[UNKNOWN_FIELDS];
+  return unknown?.typeName === layoutOf(type).typeName ? unknown.chunks : undefined;
+}
 
 /** Options for the representation of decoded values. */
 export interface ProtoDecodeOptions {
@@ -147,7 +158,7 @@ function readField(
   options: ProtoDecodeOptions,
 ): void {
   const info = layout.byId[tag >>> 3];
-  if (info === undefined) return readUnknown(wire, tag, values, options);
+  if (info === undefined) return readUnknown(layout, wire, tag, values, options);
   const { name } = info;
   const wireType = tag & 7;
   // Accept a group-encoded field in length-prefixed form too, because grpcurl does not write groups for files that use
@@ -165,13 +176,26 @@ function readField(
     for (const items = wire.items(); items.hasMore;) list.push(readValue(info, items, 0, options));
   } else if (wireType === DELIMITED && info.key !== undefined)
     readEntry(info, wire.items(), values[name] as MessageValues, options);
-  else readUnknown(wire, tag, values, options);
+  else readUnknown(layout, wire, tag, values, options);
 }
 
-function readUnknown(wire: WireReader, tag: number, values: MessageValues, options: ProtoDecodeOptions): void {
+/** Adjacent unknown fields share one chunk, so that a long list costs no memory for each item. */
+function readUnknown(
+  { typeName }: Layout,
+  wire: WireReader,
+  tag: number,
+  values: MessageValues,
+  options: ProtoDecodeOptions,
+): void {
   if (options.keepUnknownFields !== true) return void wire.skip(tag);
-  options.heap?.spend(3 * OBJECT_BYTES);
-  (values[UNKNOWN_FIELDS] ??= []).push(wire.field(tag));
+  const { chunks } = (values[UNKNOWN_FIELDS] ??= { typeName, chunks: [] });
+  const [last, field] = [chunks.at(-1), wire.field(tag)];
+  if (last !== undefined && last.byteOffset + last.length === field.byteOffset)
+    chunks[chunks.length - 1] = new Uint8Array(last.buffer, last.byteOffset, last.length + field.length);
+  else {
+    options.heap?.spend((last === undefined ? 6 : 3) * OBJECT_BYTES);
+    chunks.push(field);
+  }
 }
 
 function wireTypeOf({ scalar }: FieldInfo): number {

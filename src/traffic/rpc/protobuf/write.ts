@@ -1,26 +1,18 @@
 /**
  * Encodes values as Protobuf messages. Each value is first validated against its message type, and the application's
- * own values are coerced where that is safe.
+ * own values are converted where that is exact.
  */
 import { NotEncodableError, pathTo } from '../../../base/codec/encode-error.ts';
+import { LONE_SURROGATE } from '../../../base/codec/utf8.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { warnOnce } from '../../../base/core/report.ts';
 import { toJsonText } from '../json.ts';
-import {
-  convertKey,
-  convertScalar,
-  fieldOf,
-  isBlank,
-  isEmptyCollection,
-  isOverridden,
-  isMessageLike,
-} from './convert.ts';
+import { convertScalar } from './convert.ts';
 import { anyFromJson, fieldsFromJson, isNewEnumValue, scalarFromJson } from './json/from-json.ts';
-import { layoutOf, type FieldInfo } from './layout.ts';
+import { layoutOf, looseNameOf, type FieldInfo } from './layout.ts';
 import { FieldTypeError, refuse } from './field-type-error.ts';
-import { holdsData, isObject, isPlainValue } from './plain-values.ts';
-import { setOwn, UNKNOWN_FIELDS, type MessageValues } from './read.ts';
+import { holdsData, isMarker, isObject, isPlainValue } from './plain-values.ts';
+import { setOwn, unknownFieldsOf, type MessageValues } from './read.ts';
 import { isMessage, type MessageType } from './reflected.ts';
 import { isKey } from './scalars.ts';
 import { MAX_DEPTH } from './wire-reader.ts';
@@ -36,12 +28,7 @@ export function writeMessage(type: MessageType, value: unknown, source: ValueOri
   const normalizer = new MessageNormalizer();
   try {
     const needsNoValue = type.fieldsArray.length === 0 && source !== 'json';
-    const bytes = normalizer.encode(type, needsNoValue ? (value ?? {}) : value, source);
-    if (normalizer.converted === undefined) return bytes;
-    const { path, problem } = normalizer.converted;
-    const describe = () => `a value was converted to fit the message ${type.name}: ${path || 'the value'} ${problem}`;
-    warnOnce(type.fullName + problem, 'not-encodable', describe);
-    return bytes;
+    return normalizer.encode(type, needsNoValue ? (value ?? {}) : value, source);
   } catch (cause) {
     if (cause instanceof FieldTypeError) throw new NotEncodableError(normalizer.path, cause.message);
     const message = `the value does not match its Protobuf type: ${reasonOf(cause)}`;
@@ -54,8 +41,6 @@ export function writeMessage(type: MessageType, value: unknown, source: ValueOri
  * validates nothing.
  */
 class MessageNormalizer {
-  /** The first value that had to be converted. */
-  converted: { readonly path: string; readonly problem: string } | undefined;
   readonly #pathKeys: (string | number)[] = [];
   #depth = 0;
 
@@ -69,15 +54,6 @@ class MessageNormalizer {
     return type.encode(message).finish();
   }
 
-  /**
-   * Records that a value needs type coercion, for a later warning. Throws instead if coercion is impossible, or if the
-   * value did not come from this program.
-   */
-  #recordConversion(problem: string, source: ValueOrigin, isPossible = true): void {
-    if (source !== 'program' || !isPossible) refuse(problem);
-    this.converted ??= { path: this.path, problem };
-  }
-
   #normalizeMessage(type: MessageType, value: unknown, source: ValueOrigin): MessageValues {
     const layout = layoutOf(type);
     const { wellKnownType, slots: fieldInfos } = layout;
@@ -88,25 +64,18 @@ class MessageNormalizer {
         ? this.#normalizeFields(fieldInfos, { [fieldInfos[0]!.name]: value }, source)
         : this.#normalizeJson(type, jsonOf(value));
     }
-    if (!isObject(value)) this.#recordConversion('must be a plain object', source, isMessageLike(type, value));
-    const input = isObject(value) || !isEmptyCollection(value) ? (value as MessageValues) : {};
-    if (wellKnownType === 'Any' && '@type' in input) return this.#normalizeAny(type, input, source);
-    const isInstance = input['$type'] === type; // a protobufjs instance inherits defaults for its unset fields
-    const fields = isInstance ? { ...input } : input;
+    if (!isObject(value)) refuse('must be a plain object');
+    if (wellKnownType === 'Any' && '@type' in value) return this.#normalizeAny(type, value, source);
+    const isInstance = value['$type'] === type; // a protobufjs instance inherits defaults for its unset fields
+    const fields = isInstance ? { ...value } : value;
     for (const name in fields)
-      if (!layout.names.has(name) && holdsData(fields, name)) this.#checkExtraKey(type, fields, name, source);
+      if (!layout.names.has(name) && holdsData(fields, name)) this.#checkExtraKey(type, fields, name);
     const message = this.#normalizeFields(fieldInfos, fields, source);
-    const unknown = isInstance ? input['$unknowns'] : input[UNKNOWN_FIELDS];
+    const unknown = isInstance ? value['$unknowns'] : unknownFieldsOf(type, value);
     if (unknown !== undefined) message['$unknowns'] = unknown;
     else if (wellKnownType === 'Value' && Object.values(message).every((kind) => kind === undefined))
-      this.#warnUnsetValue(source);
+      refuse('must be a JSON value, or have one of its fields set');
     return message;
-  }
-
-  /** Warns about an unset `Value`, because the application may have meant to send the JSON value `null` or `{}`. */
-  #warnUnsetValue(source: ValueOrigin): void {
-    if (source === 'program')
-      this.#recordConversion('is sent as not set; write { nullValue: 0 } or { structValue: {} }', source);
   }
 
   #normalizeJson(type: MessageType, json: unknown): MessageValues {
@@ -128,22 +97,17 @@ class MessageNormalizer {
   }
 
   /**
-   * Warns about a key that is not a field, which is common for database rows. Throws if that would leave a well-known
-   * type empty.
+   * A key that is not a field is left out, as by any schema. It is refused if its value was meant to be sent: in a
+   * well-known type, or if it is another spelling of a missing field.
    */
-  #checkExtraKey(type: MessageType, fields: MessageValues, name: string, source: ValueOrigin): void {
-    const { wellKnownType, slots: fieldInfos } = layoutOf(type);
-    const missing = fieldInfos.filter((info) => fields[info.name] === undefined);
-    const intended = missing.find((info) => normalizeName(info.name) === normalizeName(name));
-    const problem = `is not a field of ${type.name}`;
-    const isEmpty = wellKnownType === 'Any' ? missing[0] === fieldInfos[0] : missing.length === fieldInfos.length;
+  #checkExtraKey(type: MessageType, fields: MessageValues, name: string): void {
+    const { wellKnownType, byLooseName } = layoutOf(type);
+    const intended = byLooseName.get(looseNameOf(name))?.name;
+    const isMisspelled = intended !== undefined && fieldOf(fields, intended) === undefined;
+    if (!isMisspelled && (wellKnownType === undefined || isMarker(type, fields, name))) return;
+    const remedy = isMisspelled ? intended : `{ ${Object.keys(type.fields).join(', ')} }`;
     this.#pathKeys.push(name);
-    if (wellKnownType !== undefined && wellKnownType !== 'Value' && isEmpty && !name.startsWith('$'))
-      refuse(`${problem}; write { ${Object.keys(type.fields).join(', ')} }`);
-    if (intended !== undefined) this.#recordConversion(`${problem}; write ${intended.name}`, source);
-    const describe = () => `${this.path} ${problem}, so it is not sent; add it to the .proto file, or leave it out`;
-    warnOnce(type.fullName, 'not-encodable', describe);
-    this.#pathKeys.pop();
+    refuse(`is not a field of ${type.name}; write ${remedy}`);
   }
 
   #normalizeFields(fieldInfos: readonly FieldInfo[], fields: MessageValues, source: ValueOrigin): MessageValues {
@@ -151,16 +115,20 @@ class MessageNormalizer {
     let oneofFieldCount = 0;
     for (const info of fieldInfos) {
       const value = fieldOf(fields, info.name);
-      if (value === undefined && !info.required && !info.repeated) continue;
+      if (value === undefined && !info.required) continue;
       this.#pathKeys.push(info.name);
-      if (info.repeated) message[info.name] = this.#normalizeList(info, value, source);
-      else if (info.key !== undefined) message[info.name] = this.#normalizeMap(info, value, source);
-      else
-        message[info.name] = this.#normalizeSingular(info, value, fields, source) ?? this.#valueIfUnset(info, source);
+      const normalized = (message[info.name] = this.#normalizeField(info, value, source));
+      if (normalized === undefined && info.required) refuse('is required');
       this.#pathKeys.pop();
       if (info.oneofSiblings.length > 0 && oneofFieldCount++ > 0) this.#checkOneof(info, message);
     }
     return message;
+  }
+
+  #normalizeField(info: FieldInfo, value: unknown, source: ValueOrigin): unknown {
+    if (value === undefined || (value === null && isUnsetByNull(info, source))) return undefined;
+    if (info.repeated) return this.#normalizeList(info, value, source);
+    return info.key === undefined ? this.#normalizeValue(info, value, source) : this.#normalizeMap(info, value, source);
   }
 
   #checkOneof({ name, oneofSiblings }: FieldInfo, message: MessageValues): void {
@@ -170,32 +138,9 @@ class MessageNormalizer {
     refuse(`is in the same oneof as ${name}; set only one of them`);
   }
 
-  #normalizeSingular(info: FieldInfo, value: unknown, fields: MessageValues, source: ValueOrigin): unknown {
-    const { field, scalar } = info;
-    if (value === undefined) return undefined;
-    if (value || source === 'json') return this.#normalizeValue(info, value, source);
-    if (value === null && scalar === undefined && layoutOf(info.message!).wellKnownType === 'Value')
-      this.#warnUnsetValue(source);
-    if (value === null && (scalar === undefined || field.partOf !== null)) return undefined;
-    if (isBlank(info, value)) this.#recordConversion(scalar?.problem(value) ?? 'must be a plain object', source);
-    else if (isOverridden(info, fields))
-      this.#recordConversion('is in the same oneof as a later field; set only one of them', source);
-    else return this.#normalizeValue(info, value, source);
-    return undefined;
-  }
-
-  #valueIfUnset({ required, scalar, field }: FieldInfo, source: ValueOrigin): unknown {
-    if (!required) return undefined;
-    this.#recordConversion('is required', source, scalar !== undefined);
-    return field.typeDefault;
-  }
-
   #normalizeList(info: FieldInfo, value: unknown, source: ValueOrigin): unknown[] {
+    if (!Array.isArray(value)) refuse('must be an array');
     const list: unknown[] = [];
-    if (!Array.isArray(value)) {
-      if (value !== undefined) this.#recordConversion('must be an array', source, !value);
-      return list;
-    }
     for (let i = 0; i < value.length; i++) {
       this.#pathKeys.push(i);
       const item = this.#normalizeValue(info, value[i], source);
@@ -206,32 +151,17 @@ class MessageNormalizer {
   }
 
   #normalizeMap(info: FieldInfo, value: unknown, source: ValueOrigin): MessageValues {
-    if (!isObject(value))
-      this.#recordConversion(
-        'must be a plain object',
-        source,
-        !value || Array.isArray(value) || isEmptyCollection(value),
-      );
+    if (!isObject(value)) refuse('must be a plain object');
     const map: MessageValues = {};
-    for (const [rawKey, content] of Object.entries(value ?? {})) {
-      const key = this.#normalizeKey(info, rawKey, source);
+    for (const [key, content] of Object.entries(value)) {
+      if (content === undefined) continue;
+      checkKey(info, key);
       this.#pathKeys.push(key);
       const item = this.#normalizeValue(info, content, source);
       if (item !== undefined) setOwn(map, key, item);
       this.#pathKeys.pop();
     }
     return map;
-  }
-
-  #normalizeKey({ key: scalar, field, roundsKeys }: FieldInfo, rawKey: string, source: ValueOrigin): string {
-    let key = rawKey;
-    if (!isKey(scalar!, key)) {
-      key = convertKey(field.keyType!, key);
-      this.#recordConversion(`has a key that is not of type ${field.keyType}`, source, isKey(scalar!, key));
-    }
-    if (roundsKeys && !Number.isSafeInteger(Number(key)))
-      refuse('needs the package long, which protobufjs has not found; install it');
-    return key;
   }
 
   /**
@@ -241,15 +171,30 @@ class MessageNormalizer {
     if (scalar === undefined) return this.#normalizeMessage(message!, value, source);
     const normalized = scalar.fit(source === 'json' ? scalarFromJson(field, value) : value);
     if (normalized !== undefined || (source === 'json' && isNewEnumValue(field, value))) return normalized;
-    this.#recordConversion(scalar.problem(value), source, field.resolvedType === null);
-    const converted = convertScalar(field.type, value);
-    return scalar.fit(converted) ?? refuse(scalar.problem(converted));
+    const converted = source === 'program' && field.resolvedType === null ? convertScalar(field.type, value) : undefined;
+    return scalar.fit(converted) ?? refuse(scalar.problem(converted ?? value));
   }
 }
 
-/** Normalises a name, so that `user_id` and `userId` compare equal. */
-function normalizeName(name: string): string {
-  return name.replaceAll('_', '').toLowerCase();
+/** Reads a field, ignoring methods inherited from `Object.prototype`, such as `toString`. */
+function fieldOf(message: MessageValues, name: string): unknown {
+  const value = message[name];
+  return typeof value === 'function' && name in {} && !Object.hasOwn(message, name) ? undefined : value;
+}
+
+/** Whether `null` means "not set" for a field. In a `google.protobuf.Value`, it is a value. */
+function isUnsetByNull({ repeated, key, message, field }: FieldInfo, source: ValueOrigin): boolean {
+  if (source === 'json') return false; // `fieldsFromJson` has removed each `null` that is no value
+  if (repeated || key !== undefined) return source === 'program';
+  if (message !== undefined) return layoutOf(message).wellKnownType !== 'Value';
+  return source === 'program' || field.partOf !== null;
+}
+
+function checkKey({ key: scalar, field, roundsKeys }: FieldInfo, key: string): void {
+  if (!isKey(scalar!, key))
+    refuse(`has a key that ${field.keyType === 'string' ? LONE_SURROGATE : `is not of type ${field.keyType}`}`);
+  if (roundsKeys && !Number.isSafeInteger(Number(key)))
+    refuse('needs the package long, which protobufjs has not found; install it');
 }
 
 function jsonOf(value: unknown): unknown {
