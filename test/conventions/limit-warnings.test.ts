@@ -1,7 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { resetWarnings } from '../../src/base/core/report.ts';
 import { RateLimiter } from '../../src/entries/resilience.ts';
-import { idempotencyKeys } from '../../src/entries/rpc.ts';
 import { openMemoryProjection, Projection } from '../../src/entries/stream.ts';
 import { VirtualClock } from '../../src/entries/testing.ts';
 import { World } from '../services/stream/world.ts';
@@ -12,22 +11,6 @@ async function countWarnings(act: () => unknown): Promise<number> {
   await act();
   return spy.mock.calls.length;
 }
-
-it.each([
-  [9, 1],
-  [10, 0],
-])('evicting idempotency keys %i ms into their 10 ms TTL logs %i warning(s)', async (age, count) => {
-  const clock = new VirtualClock();
-  const now = vi.spyOn(clock, 'now');
-  const handle = idempotencyKeys({ clock, maxKeys: 1, ttlMs: 10 })(() => 1);
-  const call = async () => {
-    for (const at of [0, 1, 2]) {
-      now.mockReturnValue(at * age);
-      await handle(1, { metadata: { 'idempotency-key': `k${at}` } } as never);
-    }
-  };
-  expect(await countWarnings(call)).toBe(count);
-});
 
 it('a rate limiter warns once when it exceeds `maxKeys`', async () => {
   const limiter = new RateLimiter({ limit: 1, windowMs: 1000, maxKeys: 2 });

@@ -4,6 +4,7 @@ import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
 import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { blockedReady, type RowFixture, type Tables, type WaitCheck } from '../table.ts';
+import { memoryStore } from '../../../src/entries/coordination.ts';
 import * as rpc from '../../../src/entries/rpc.ts';
 
 const service = rpc.defineService('service', { run: rpc.method() });
@@ -46,7 +47,7 @@ export default {
     rows: {
       defineService: { make: (more) => rpc.defineService('service', {}, more) },
       callMetrics: { make: (more) => rpc.callMetrics(more) },
-      idempotencyKeys: { make: (more) => rpc.idempotencyKeys(more) },
+      idempotencyKeys: { make: (more) => rpc.idempotencyKeys({ store: memoryStore(), owner: () => 'ann', ...more }) },
       limited: { make: (more) => rpc.limited({ run: failingHandler }, more) },
       logging: { make: (more) => rpc.logging(() => {}, more) },
       method: { make: (more) => rpc.method(more) },

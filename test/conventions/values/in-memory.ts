@@ -59,21 +59,14 @@ const rpcTrips = (protocol: string, connect: typeof overHttp): Trips => ({
     const client = connect(trip, rpc.rpcServer({ services: [rpc.implement(receiver, { put: trip.see })] }));
     await client.service(receiver).put(trip.result());
   },
-  ...Object.fromEntries(
-    ['memory', 'a store'].map((place) => [
-      `idempotencyKeys: an output over ${protocol}, and its repeat from ${place}`,
-      async (trip: Trip) => {
-        const keys = rpc.idempotencyKeys(
-          place === 'memory' ? {} : { store: trip.keep(memoryStore()), owner: () => 'ann' },
-        );
-        const services = [rpc.implement(service, { get: trip.result })];
-        const { get } = connect(trip, rpc.rpcServer({ services, middleware: [keys], onError() {} })).service(service);
-        const call = () => get(undefined, { metadata: { 'idempotency-key': 'k' } });
-        trip.see(await call());
-        await trip.read(call);
-      },
-    ]),
-  ),
+  async [`idempotencyKeys: an output over ${protocol}, and its repeat`](trip) {
+    const keys = rpc.idempotencyKeys({ store: trip.keep(memoryStore()), owner: () => 'ann' });
+    const services = [rpc.implement(service, { get: trip.result })];
+    const { get } = connect(trip, rpc.rpcServer({ services, middleware: [keys], onError() {} })).service(service);
+    const call = () => get(undefined, { metadata: { 'idempotency-key': 'k' } });
+    trip.see(await call());
+    await trip.read(call);
+  },
 });
 
 /** The columns that a row leaves out, by title. */

@@ -2,7 +2,6 @@
 // No object is shared with the caller.
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
-import { resetByteCount } from '../../../src/base/codec/not-a-buffer.ts';
 import { resetWarnings } from '../../../src/base/core/report.ts';
 import { isQuorateError } from '../../../src/entries/core.ts';
 import { catchWarnings, type Warning } from '../../support/warnings.ts';
@@ -87,14 +86,12 @@ export function edit(value: unknown): void {
   }
 }
 
-/** Whether a value is as its type says. `-0` may become `0`, and a `Buffer` may become bytes that warn when misused. */
-function isIntact(column: string, actual: unknown, warnings: readonly Warning[]): boolean {
+/** Whether a value is as its type says. `-0` may become `0`, and a `Buffer` a plain `Uint8Array`. */
+function isIntact(column: string, actual: unknown): boolean {
   const { part } = Object(actual) as Value;
   if (column === '-0') return part === 0;
   if (column !== 'Buffer' || Buffer.isBuffer(part)) return isDeepStrictEqual(actual, { part: PARTS[column]!() });
-  if (!isDeepStrictEqual(actual, { part: Uint8Array.of(104, 105) })) return false;
-  (part as Buffer).toString('hex');
-  return warnings.length > 0;
+  return isDeepStrictEqual(actual, { part: Uint8Array.of(104, 105) });
 }
 
 let tripCount = 0;
@@ -106,10 +103,7 @@ async function takeTrip(row: Trips[string], column: string, fixture: RowFixture,
   let readCount = 0;
   const see = (actual: unknown): void => {
     readCount++;
-    const count = warnings.length;
-    if (!isIntact(column, actual, warnings)) wrong.push(`read ${readCount} is ${inspect(actual, { depth: 1 })}`);
-    if (warnings.length > count) resetWarnings();
-    warnings.length = count;
+    if (!isIntact(column, actual)) wrong.push(`read ${readCount} is ${inspect(actual, { depth: 1 })}`);
     edit(actual);
   };
   const trip: Trip = {
@@ -131,7 +125,6 @@ async function takeTrip(row: Trips[string], column: string, fixture: RowFixture,
     },
   };
   resetWarnings();
-  resetByteCount();
   warnings.length = 0;
   const mayDiffer = !ALWAYS_SUPPORTED.includes(column);
   try {

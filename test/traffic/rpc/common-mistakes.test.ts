@@ -15,6 +15,7 @@ import {
   type CallContext,
   type Middleware,
 } from 'quorate/rpc';
+import { memoryStore } from 'quorate/coordination';
 import { RateLimiter } from 'quorate/resilience';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { resetWarnings } from '../../../src/base/core/report.ts';
@@ -70,29 +71,8 @@ describe('authentication', () => {
 });
 
 describe('an idempotency key', () => {
-  const by = (cookie: string) => ({ metadata: { 'idempotency-key': 'k', cookie } });
-  const userOf = ({ metadata }: CallContext): string => metadata['cookie']!;
-
-  it.each([
-    ['a name', [authentication(userOf), idempotencyKeys()]],
-    ['an id', [authentication((call) => ({ id: userOf(call) })), idempotencyKeys()]],
-    ['a subject', [authentication((call) => ({ sub: userOf(call) })), idempotencyKeys()]],
-    ['an async owner', [idempotencyKeys({ owner: (async (call: CallContext) => userOf(call)) as never })]],
-  ])('is not shared by users with %s', async (_, middleware) => {
-    const { order } = setUp(middleware);
-    const answers = [];
-    for (const user of ['ada', 'bob', 'ada']) answers.push(await order(undefined, by(user)));
-    expect(answers).toEqual([1, 2, 1]);
-  });
-
-  it('logs a warning if users cannot be distinguished', async () => {
-    const warnings = catchWarnings();
-    await setUp([authentication((call) => ({ who: userOf(call) })), idempotencyKeys()]).order(undefined, by('ada'));
-    expect(warnings[0]?.message).toContain('option owner');
-  });
-
   it.each([undefined, null])('does not deduplicate calls when it is %s', async (key) => {
-    const { order } = setUp([idempotencyKeys()]);
+    const { order } = setUp([idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })]);
     const options = { metadata: { 'idempotency-key': key as never } };
     expect([await order(undefined, options), await order(undefined, options)]).toEqual([1, 2]);
   });

@@ -1,11 +1,13 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { memoryStore } from '../../../src/entries/coordination.ts';
 import { RequestError } from '../../../src/entries/host.ts';
 import {
   defineService,
   idempotencyKeys,
   implement,
   method,
+  rpcServer,
   type,
   type CallContext,
   type Middleware,
@@ -13,6 +15,9 @@ import {
 import { Scene } from './scene.ts';
 
 const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<number>() }) });
+
+const owner = ({ metadata }: CallContext): string => metadata['authorization'] ?? '';
+const keysOn = ({ clock }: Scene, options = {}) => idempotencyKeys({ store: memoryStore({ clock }), owner, ...options });
 
 async function scene(options = {}) {
   const time = new Scene();
@@ -23,7 +28,7 @@ async function scene(options = {}) {
     if (amount < 0) throw new RequestError('lost', `attempt ${++payments}`, { outcome: 'unknown' });
     return ++payments;
   };
-  const middleware = [idempotencyKeys({ clock: time.clock, ...options })];
+  const middleware = [keysOn(time, options)];
   await time.server('server', implement(bank, { pay }), { middleware });
   const client = (await time.client(['server'])).service(bank);
   const keyed = (amount: number, key: string, user = 'a'): Promise<number> =>
@@ -31,12 +36,43 @@ async function scene(options = {}) {
   return { time, client, keyed };
 }
 
-/** The middleware alone, around a handler that counts its calls. */
-function direct(options = {}): (key: string, input: unknown) => Promise<unknown> {
+/** Calls a server without a codec. Its handlers count their calls. */
+function direct(options = {}, onError = (_: unknown): void => {}) {
   let calls = 0;
-  const handle = idempotencyKeys(options)((input) => (++calls && input === 'hangs' ? new Promise(() => {}) : calls));
-  return async (key, input) => handle(input, { metadata: { 'idempotency-key': key } } as never);
+  const methods = { a: method({ input: type(), output: type() }), b: method({ input: type(), output: type() }) };
+  const services = ['s', 't'].map((name) =>
+    implement(defineService(name, methods), { a: () => ++calls, b: () => ++calls }),
+  );
+  const server = rpcServer({ services, middleware: [keysOn(new Scene(), options)], onError });
+  return async (key: string, input: unknown, path = 's/a'): Promise<unknown> => {
+    const metadata = { 'idempotency-key': key };
+    return server.answer(path, input, { from: 'web', metadata, timeoutMs: Infinity, caller: new AbortController() });
+  };
 }
+
+describe('idempotencyKeys', () => {
+  it.each(['store', 'owner'])('throws without `%s`', (name) => {
+    expect(() => keysOn(new Scene(), { [name]: undefined })).toThrow(name);
+  });
+
+  it.each([undefined, null, {}, NaN])('refuses a call whose owner is %j, which users would share', async (id) => {
+    const onError = vi.fn();
+    await expect(direct({ owner: () => id }, onError)('k', 1)).rejects.toMatchObject({
+      code: 'internal',
+      outcome: 'failed',
+    });
+    expect(String(onError.mock.calls[0]![0])).toContain('owner');
+  });
+
+  it.each([
+    ['a number', (id: number) => id],
+    ['a promise', (id: number) => Promise.resolve(String(id))],
+  ])('tells owners apart that are %s', async (_, toOwner) => {
+    const ids = [1, 2, 1];
+    const run = direct({ owner: () => toOwner(ids.shift()!) });
+    expect([await run('k', 1), await run('k', 1), await run('k', 1)]).toEqual([1, 2, 1]);
+  });
+});
 
 describe('a call with an idempotency key', () => {
   it('returns the same result when repeated, both concurrently and afterwards', async () => {
@@ -69,6 +105,11 @@ describe('a call with an idempotency key', () => {
     await expect(run('k', { value: other })).rejects.toMatchObject({ code: 'key-reused' });
   });
 
+  it('may have a lone surrogate in its input, as JSON allows', async () => {
+    const [run, cut] = [direct(), `${'x'.repeat(60)}\ud83d`];
+    expect([await run('k', { [cut]: cut }), await run('k', { [cut]: cut })]).toEqual([1, 1]);
+  });
+
   it("is independent of another user's call with the same key", async () => {
     const { time, keyed } = await scene();
     expect(await time.settled(keyed(5, 'k', 'a'))).toBe(1);
@@ -78,11 +119,8 @@ describe('a call with an idempotency key', () => {
   });
 
   it('is independent of a call to another method or service with the same key and input', async () => {
-    const middleware = idempotencyKeys();
-    const run = (service: string, method: string): unknown =>
-      middleware(() => `${service}/${method}`)(1, { service, method, metadata: { 'idempotency-key': 'k' } } as never);
-    const answers = [await run('stock', 'reserve'), await run('stock', 'cancel'), await run('seats', 'reserve')];
-    expect(answers).toEqual(['stock/reserve', 'stock/cancel', 'seats/reserve']);
+    const run = direct();
+    expect([await run('k', 1, 's/a'), await run('k', 1, 's/b'), await run('k', 1, 't/a')]).toEqual([1, 2, 3]);
   });
 
   it('runs again after `ttlMs`', async () => {
@@ -90,22 +128,6 @@ describe('a call with an idempotency key', () => {
     await time.settled(keyed(5, 'k'));
     await time.clock.run(1000);
     expect(await time.settled(keyed(5, 'k'))).toBe(2);
-  });
-
-  it('is evicted at `maxKeys`, but not while it is in flight', async () => {
-    const { time, keyed } = await scene({ maxKeys: 2 });
-    const first = Promise.all([keyed(5, 'a'), keyed(5, 'b')]);
-    expect(await time.rejection(keyed(5, 'c'))).toMatchObject({ code: 'overloaded', outcome: 'failed' });
-    await time.settled(first);
-    expect(await time.settled(keyed(5, 'c'))).toBe(3);
-    expect(await time.settled(keyed(5, 'b'))).toBe(2);
-  });
-
-  it('is evicted even if an older call is still in flight', async () => {
-    const run = direct({ maxKeys: 2 });
-    void run('a', 'hangs');
-    await run('b', 1);
-    expect(await run('c', 1)).toBe(3);
   });
 
   it('treats inputs as equal when only their key order differs', async () => {
@@ -126,24 +148,9 @@ describe('a call with an idempotency key', () => {
   });
 });
 
-it('an idempotency key can be evicted after its call ended with an unknown outcome', async () => {
-  const { time, keyed } = await scene({ maxKeys: 1 });
-  await time.rejection(keyed(-1, 'k'));
-  expect(await time.settled(keyed(5, 'l'))).toBe(2);
-});
-
 it('calls without an idempotency key are not deduplicated', async () => {
   const { time, client } = await scene();
   expect(await time.settled(Promise.all([5, 5, 5].map((amount) => client.pay(amount))))).toEqual([1, 2, 3]);
-});
-
-it('a call that fails after its key expired does not evict a later call with the same key', async () => {
-  const { time, keyed } = await scene({ ttlMs: 80 });
-  const first = keyed(0, 'k').catch(() => {});
-  await time.clock.run(90);
-  const second = keyed(5, 'k');
-  await time.settled(first);
-  expect(await time.settled(Promise.all([second, keyed(5, 'k')]))).toEqual([2, 2]);
 });
 
 it('an idempotency key compares Uint8Array inputs by content', async () => {
@@ -166,7 +173,7 @@ it.each([
       if (when === 'after') await next(input, context);
       throw new Error('no database');
     };
-    const middleware = [idempotencyKeys({ clock: time.clock }), failing];
+    const middleware = [keysOn(time), failing];
     await time.server('server', implement(bank, { pay: () => 1 }), { middleware, onError: () => {} });
     const client = (await time.client(['server'])).service(bank);
     const pay = () => time.rejection(client.pay(5, { metadata: { 'idempotency-key': 'k' } }));
@@ -174,10 +181,3 @@ it.each([
     expect(calls).toBe(count);
   },
 );
-
-it('idempotency keys from different nodes are independent', async () => {
-  let calls = 0;
-  const handle = idempotencyKeys()(() => ++calls);
-  const call = (from: string): unknown => handle(null, { from, metadata: { 'idempotency-key': 'k' } } as never);
-  expect([await call('a'), await call('b'), await call('a')]).toEqual([1, 2, 1]);
-});

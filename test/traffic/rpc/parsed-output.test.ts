@@ -119,7 +119,7 @@ describe('a stored idempotency key', () => {
   it.each<[ServiceOptions, ServiceOptions, unknown]>([
     [PARSED, PARSED, card],
     [{}, PARSED, card],
-    [PARSED, {}, 'unavailable'],
+    [PARSED, {}, card],
   ])(
     'stored by a server with the options %j and replayed by a server with %j yields %j',
     async (first, second, expected) => {
@@ -134,13 +134,6 @@ describe('a stored idempotency key', () => {
     const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
     const client = await connect('fetch', serve(PARSED, { middleware }));
     expect([await client.value(3, keyed), await client.value(3, keyed)]).toStrictEqual([typed, typed]);
-  });
-
-  it('causes one warning without `owner`', async () => {
-    const log = vi.fn();
-    const server = serve({}, { log, middleware: [idempotencyKeys({ store: openStore() })] });
-    for (const name of ['card', 'date']) await post(server, name, keyed.metadata);
-    expect(log).toHaveBeenCalledOnce();
   });
 });
 

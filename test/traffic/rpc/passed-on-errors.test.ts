@@ -196,11 +196,8 @@ describe('an RPC server', () => {
     expect([reported(), error.message.includes(SECRET)]).toEqual([reports, reports.length === 0]);
   });
 
-  it.each([
-    ['in memory', () => ({})],
-    ['in a store', () => ({ store: memoryStore() })],
-  ])('keeps an idempotency key %s after a passed-on refusal, and replays the refusal', async (_, where) => {
-    const middleware = [idempotencyKeys({ ...where(), owner: () => 'ann' })];
+  it('keeps an idempotency key after a passed-on refusal, and replays the refusal', async () => {
+    const middleware = [idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })];
     const { buy, handler } = await start('TCP', refusedRequest, { middleware });
     const call = () => errorOf(buy(undefined, { metadata: { 'idempotency-key': 'order-7' } }));
     for (const error of [await call(), await call()]) {
@@ -278,9 +275,9 @@ describe('the error of a nested RPC call', () => {
 });
 
 describe('a handler of `openRequests`', () => {
-  it('sends a passed-on refusal as failed, which requesters of 1.0.0 need to keep it definite', async () => {
+  it('sends a passed-on refusal as `failed` with `afterEffects`', async () => {
     const network = new MemoryNetwork();
-    await using _ = openRequests(network.transport('a').channel('c'), { handler: refusedRequest, multiStep: true });
+    await using _ = openRequests(network.transport('a').channel('c'), { handler: refusedRequest });
     const transport = network.transport('b');
     const channel = transport.channel('c');
     const answer = new Promise((resolve) => channel.listen({ message: (_, message) => resolve(message) }));
@@ -289,17 +286,11 @@ describe('a handler of `openRequests`', () => {
   });
 
   it.each([
-    ['keeps the outcome of a passed-on error by default', {}, refusedRequest, 'failed'],
-    ['makes a passed-on error unknown with `multiStep`', { multiStep: true }, refusedRequest, 'unknown'],
-    [
-      'keeps the outcome of its own error with `multiStep`',
-      { multiStep: true },
-      () => Promise.reject(new RequestError('sold-out', '')),
-      'failed',
-    ],
-  ])('%s', async (_, options, handler, outcome) => {
+    ['makes a passed-on error unknown', refusedRequest, 'unknown'],
+    ['keeps the outcome of its own error', () => Promise.reject(new RequestError('sold-out', '')), 'failed'],
+  ])('%s', async (_, handler, outcome) => {
     const network = new MemoryNetwork();
-    await using _server = openRequests(network.transport('a').channel('c'), { handler, ...options });
+    await using _server = openRequests(network.transport('a').channel('c'), { handler });
     await using client = openRequests(network.transport('b').channel('c'));
     const error = await errorOf(client.request('a', null));
     expect([error.code, error.outcome, httpStatusOf(error)]).toEqual(['sold-out', outcome, 422]);

@@ -26,20 +26,19 @@ const users = authentication(({ metadata }) => JSON.parse(metadata['authorizatio
 const owner = (context: CallContext) => users.of(context).sub;
 class Subclass extends RequestError {}
 
-/** The input of `pay` is its duration in ms. With a store, calls alternate between two servers. */
-async function scene(hasStore = true, inMemory: object = { owner }) {
+/** The input of `pay` is its duration in ms. Calls alternate between two servers. */
+async function scene() {
   const time = new Scene();
   const store = memoryStore({ clock: time.clock });
   const charge = vi.fn((_key?: string): unknown => charge.mock.calls.length);
   const handler = (ms: number, { signal, metadata }: CallContext) =>
     sleep(time.clock, ms, signal).then(() => charge(metadata['idempotency-key']));
   const serve = (id: string) => {
-    const keys = idempotencyKeys({ clock: time.clock, ttlMs: 600_000, ...(hasStore ? { store } : inMemory) });
+    const keys = idempotencyKeys({ store, owner, ttlMs: 600_000 });
     return time.server(id, implement(bank, { pay: handler }), { middleware: [users, keys], onError() {}, log() {} });
   };
-  const ids = hasStore ? ['a', 'b'] : ['a'];
   const servers: RpcServer[] = [];
-  for (const id of ids) servers.push(await serve(id));
+  for (const id of ['a', 'b']) servers.push(await serve(id));
   const clients = await Promise.all(
     [...'abcd'].map((id) => time.client([id], { transport: time.transport(`to-${id}`), onError() {} })),
   );
@@ -62,9 +61,9 @@ async function scene(hasStore = true, inMemory: object = { owner }) {
   return { time, store, charge, pay, inTurn, serve, servers };
 }
 
-describe.each([true, false])('a retry with a renewed token (with a store: %s)', (hasStore) => {
+describe('a retry with a renewed token', () => {
   it("gets the first call's response even if that call timed out on the client", async () => {
-    const { inTurn } = await scene(hasStore);
+    const { inTurn } = await scene();
     expect(await inTurn([40_000, { timeoutMs: 100 }], [40_000], [40_000], [1])).toEqual([
       'timeout',
       1,
@@ -74,7 +73,7 @@ describe.each([true, false])('a retry with a renewed token (with a store: %s)', 
   });
 
   it('fails if the first call outlasts its timeout by more than a minute', async () => {
-    const { inTurn, charge } = await scene(hasStore);
+    const { inTurn, charge } = await scene();
     const [, code] = await inTurn([70_000, { timeoutMs: 100 }], [70_000]);
     expect([code, charge.mock.calls]).toEqual([expect.stringMatching(/timeout|cancelled/), []]);
   });
@@ -82,52 +81,16 @@ describe.each([true, false])('a retry with a renewed token (with a store: %s)', 
   it.each([
     [new RequestError('declined', 'no'), ['declined', 2]],
     [new Subclass('declined', 'no', { outcome: 'failed' }), ['declined', 2]],
-    [new Subclass('no-receipt', 'paid'), ['no-receipt', 'no-receipt']],
+    [new Subclass('declined', 'no'), ['declined', 2]],
+    [new Subclass('no-receipt', 'paid', { outcome: 'unknown' }), ['no-receipt', 'no-receipt']],
+    [new RequestError('timeout', 'the bank is silent'), ['timeout', 'timeout']],
+    [new RequestError('timeout', 'it was never asked', { outcome: 'failed' }), ['timeout', 2]],
+    [new RequestError('lost', `${'x'.repeat(60)}\ud83d`, { outcome: 'unknown' }), ['lost', 'lost']],
     [new Error('secret'), ['internal', 'internal']],
   ])('runs the handler again only if the first error had no effect (%s)', async (error, results) => {
-    const { inTurn, charge } = await scene(hasStore);
+    const { inTurn, charge } = await scene();
     charge.mockRejectedValueOnce(error);
     expect(await inTurn([1], [1])).toEqual(results);
-  });
-});
-
-it('without `owner`, in-memory idempotency keys are not shared between different auth tokens', async () => {
-  expect(await (await scene(false, {})).inTurn([1], [1])).toEqual([1, 2]);
-});
-
-describe('a call with an in-memory idempotency key', () => {
-  async function start() {
-    const [time, caller] = [new Scene(), new AbortController()];
-    const pay = vi.fn((ms: number, _: CallContext) => sleep(time.clock, ms));
-    const middleware = [idempotencyKeys({ clock: time.clock, owner: () => 'ann' })];
-    const server = await time.server('a', implement(bank, { pay }), { middleware });
-    const options = { timeoutMs: 5000, signal: caller.signal, metadata: { 'idempotency-key': 'k' } };
-    (await time.client(['a']))
-      .service(bank)
-      .pay(9000, options)
-      .catch(() => {});
-    await time.clock.run(500);
-    return { time, caller, server, context: pay.mock.calls[0]![1] };
-  }
-
-  it("sees its caller's remaining time", async () => {
-    const { time, context } = await start();
-    expect(context.timeLeftMs).toBeLessThan(5000);
-    await time.clock.run(9000);
-  });
-
-  it('is aborted when its caller cancels', async () => {
-    const { time, caller, context } = await start();
-    caller.abort();
-    await time.clock.run(9000);
-    expect(context.signal.aborted).toBe(true);
-  });
-
-  it.each([0, 6000])('has its signal aborted when the server is closed %i ms into the call', async (ms) => {
-    const { time, server, context } = await start();
-    await time.clock.run(ms);
-    await Promise.all([server.close(), time.clock.run(12_000)]);
-    expect(context.signal.aborted).toBe(true);
   });
 });
 
@@ -245,24 +208,11 @@ it.each([
   await expect(both).rejects.toMatchObject({ code: 'key-reused' });
 });
 
-it('in-memory idempotency keys are not shared by two client nodes with the same identity', async () => {
-  const { time, charge } = await scene(false, {});
-  const metadata = { 'idempotency-key': 'k', authorization: '{"id":"tills"}' };
-  for (const id of ['till-1', 'till-2']) {
-    const client = await time.client(['a'], { transport: time.transport(id) });
-    await Promise.all([client.service(bank).pay(1, { metadata }), time.clock.run(2000)]);
-  }
-  expect(charge).toHaveBeenCalledTimes(2);
-});
-
-it.each([
-  ['{"sub":"ann"}', '{"sub":"bob"}'],
-  ['{"name":"ann"}', '{"name":"bob"}'],
-])('the users %s and %s have separate stored idempotency keys', async (ann, bob) => {
+it('different users have separate idempotency keys', async () => {
   const { time } = await scene();
   const { pay } = (await time.client(['a'])).service(bank);
   const receipts: unknown[] = [];
-  for (const authorization of [ann, bob, ann])
+  for (const authorization of ['{"sub":"ann"}', '{"sub":"bob"}', '{"sub":"ann"}'])
     receipts.push(await time.settled(pay(1, { metadata: { 'idempotency-key': 'k', authorization } })));
   expect(receipts).toEqual([1, 2, 1]);
 });

@@ -7,6 +7,7 @@ import {
   type CoordinationStore,
 } from '../../../src/entries/coordination.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
+import { Retry } from '../../../src/entries/resilience.ts';
 import { FinalError } from '../../../src/entries/transaction.ts';
 
 const LOCKS = {
@@ -22,22 +23,22 @@ describe.each(Object.entries(LOCKS))('`run` of a %s', (_, create) => {
     return create(store);
   };
   const refusal = new QuorateError('conflict', 'another writer was first');
-  const multiStep = true;
 
-  it('passes an error on unchanged by default', async () => {
-    for (const options of [undefined, { multiStep: false }])
-      await expect(open().run(() => Promise.reject(refusal), options)).rejects.toBe(refusal);
-  });
-
-  it('makes a passed-on error unknown with `multiStep`, but not a `FinalError`', async () => {
-    const run = (error: Error) => open().run(() => Promise.reject(error), { multiStep });
+  it('makes a passed-on error unknown, but not a `FinalError`', async () => {
+    const run = (error: Error) => open().run(() => Promise.reject(error));
     await expect(run(refusal)).rejects.toMatchObject({ code: 'conflict', outcome: 'unknown' });
     await expect(run(new FinalError('nothing was done'))).rejects.toMatchObject({ outcome: 'failed' });
   });
 
-  it('keeps the outcome failed with `multiStep` if the lock is busy', async () => {
+  it('is not repeated by a `Retry` after it has begun', async () => {
+    const [lock, action] = [open(), vi.fn(() => Promise.reject(new QuorateError('unavailable', 'step 2')))];
+    await expect(new Retry().run(() => lock.run(action))).rejects.toMatchObject({ code: 'unavailable' });
+    expect(action).toHaveBeenCalledOnce();
+  });
+
+  it('keeps the outcome failed if the lock is busy', async () => {
     const [lock, action] = [open(), vi.fn()];
-    await expect(lock.run(() => lock.run(action, { multiStep, timeoutMs: 0 }))).rejects.toMatchObject({
+    await expect(lock.run(() => lock.run(action, { timeoutMs: 0 }))).rejects.toMatchObject({
       code: 'timeout',
       outcome: 'failed',
     });
