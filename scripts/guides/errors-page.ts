@@ -57,12 +57,12 @@ quorate cannot see the steps inside your own function. So an error that your fun
 | Your function | The error's outcome |
 | --- | --- |
 | an RPC handler, a saga step | \`unknown\`. A refusal keeps its HTTP status, does not open a circuit breaker, and still aborts a saga. |
-| the function of a lock's \`run\`, a handler of \`openRequests\` | \`unknown\` with the option \`multiStep\`. Otherwise it describes only the function's last call. |
+| the function of a lock's \`run\`, of \`SessionReplica.run\` or of \`writeOn\`; a handler of \`openRequests\` | \`unknown\`. |
 | any other, such as the task of a \`Retry\` | It describes only the function's last call. |
 
-A \`RequestError\` or \`FinalError\` that your function creates keeps its outcome, so pass it \`outcome: 'unknown'\` after the first effect. With another retry library, retry only if \`meaningOf(error).outcome\` is \`failed\`.
+A \`RequestError\` or \`FinalError\` that your function creates keeps its outcome, so pass it \`outcome: 'unknown'\` after the first effect. That is the default for codes such as \`timeout\` and \`internal\`. With another retry library, retry only if \`meaningOf(error).outcome\` is \`failed\`.
 
-Set \`multiStep\` whenever the function has more than one effect, including effects outside quorate:
+So a \`Retry\` around a lock does not repeat the earlier steps, including those outside quorate:
 
 \`\`\`ts
 import { memoryStore, Mutex } from 'quorate/coordination';
@@ -79,7 +79,7 @@ async function pay(): Promise<void> {
 }
 
 try {
-  await new Retry().run(() => mutex.run(pay, { multiStep: true, timeoutMs: 1000 })); // retries only a busy lock
+  await new Retry().run(() => mutex.run(pay, { timeoutMs: 1000 })); // retries only a busy lock
 } catch (error) {
   console.log(meaningOf(error).outcome); // => unknown
 }

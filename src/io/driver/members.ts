@@ -88,7 +88,7 @@ export function checkMember(option: string, member: Member, transport: Transport
   const { id, address } = Object(member) as Member;
   const name = `${option}.${checkNodeId(option, id)}`;
   if (address === null) return { id, address };
-  if (typeof address !== 'string' || address.length > MAX_ADDRESS_LENGTH) {
+  if (typeof address !== 'string' || address.length > MAX_ADDRESS_LENGTH || !address.isWellFormed()) {
     throw new InvalidOptionError(name, address, `an address of at most ${MAX_ADDRESS_LENGTH} characters, or null`);
   }
   try {

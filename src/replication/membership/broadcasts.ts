@@ -107,7 +107,8 @@ export class Broadcasts {
   }
 
   #encode(name: string, value: unknown): Uint8Array {
-    if (typeof name !== 'string' || name === '') throw new InvalidOptionError('name', name, 'a non-empty string');
+    if (typeof name !== 'string' || name === '' || !name.isWellFormed())
+      throw new InvalidOptionError('name', name, 'a non-empty string without lone surrogates');
     const body = this.#codec.encode(value);
     const bytes = utf8Length(name) + body.length;
     if (bytes <= MAX_EVENT_BYTES) return body;

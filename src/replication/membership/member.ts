@@ -1,3 +1,4 @@
+import { isEncodableText } from '../../base/codec/utf8.ts';
 import { InvalidOptionError, MalformedError } from '../../base/core/errors.ts';
 import { isPlain } from '../../base/core/is-plain.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
@@ -147,7 +148,10 @@ export function isMetadata(value: unknown): value is MemberMetadata {
 /** Validates metadata and returns a frozen copy. @throws InvalidOptionError */
 export function checkMetadata(metadata: MemberMetadata): MemberMetadata {
   checkRecord('metadata', metadata, 'a plain object of strings');
-  if (isMetadata(metadata)) return Object.freeze({ ...metadata });
+  if (isMetadata(metadata)) {
+    if (Object.entries(metadata).flat().every(isEncodableText)) return Object.freeze({ ...metadata });
+    throw new InvalidOptionError('metadata', metadata, 'a plain object of strings without lone surrogates');
+  }
   for (const [name, text] of Object.entries(metadata ?? {})) {
     if (typeof text !== 'string') throw new InvalidOptionError(`metadata.${name}`, text, 'a string');
   }

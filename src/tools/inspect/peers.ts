@@ -43,7 +43,12 @@ export class Peers {
   constructor(transport: Transport, clock: Clock, answer: (request: PeerRequest) => Promise<PeerAnswer>) {
     this.id = transport.id;
     const handler = (body: unknown): Promise<PeerAnswer> => answer(parseRequest(body));
-    this.#requests = new ChannelRequests(transport.channel(CHANNEL), { clock, handler, maxPending: 256, maxServing: 64 });
+    this.#requests = new ChannelRequests(transport.channel(CHANNEL), {
+      clock,
+      handler,
+      maxPending: 256,
+      maxServing: 64,
+    });
   }
 
   /** Forwards a request to another member. @throws the same errors as `Requests.request` */

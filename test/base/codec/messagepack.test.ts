@@ -48,12 +48,25 @@ describe('messagePackCodec', () => {
     );
   });
 
-  it('encodes lone surrogates like the reference library, in short and long strings', async () => {
+  it('encodes lone surrogates in short strings like the reference library', async () => {
     const unit = fc.constantFrom('a', 'é', '語', '\ud83d', '\ude00', '\udbff', '\udc00', '\ufffd');
-    const property = fc.property(fc.string({ unit, maxLength: 60, size: 'max' }), (text) => {
+    const property = fc.property(fc.string({ unit, maxLength: 50, size: 'max' }), (text) => {
       expect(codec.encode(text)).toEqual(libraryEncode(text));
+      expect(codec.decode(codec.encode(text))).toBe(text);
     });
     await fc.assert(property, { numRuns: budget(60, 500) });
+  });
+
+  it('refuses a lone surrogate in a string or key of over 50 characters, with its path', () => {
+    const cut = `${'a'.repeat(50)}\ud83d`;
+    expect(() => codec.encode({ a: [cut] })).toThrow('a[0] has a lone surrogate');
+    expect(() => codec.encode({ a: { [cut]: 1 } })).toThrow('a has a key that has a lone surrogate');
+    for (const text of [cut.slice(1), `${cut}\ude00`]) expect(codec.decode(codec.encode(text))).toBe(text);
+  });
+
+  it('does not decode a string that it could not encode again', () => {
+    const bytes = Uint8Array.of(0xd9, 53, ...Array<number>(50).fill(97), 0xed, 0xa0, 0xbd);
+    expect(() => codec.decode(bytes)).toThrow('not UTF-8');
   });
 
   it('encodes a value whose getter calls `encode` reentrantly', () => {

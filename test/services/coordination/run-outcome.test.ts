@@ -38,10 +38,8 @@ describe.each(Object.entries(LOCKS))('`run` of a %s', (_, create) => {
 
   it('keeps the outcome failed if the lock is busy', async () => {
     const [lock, action] = [open(), vi.fn()];
-    await expect(lock.run(() => lock.run(action, { timeoutMs: 0 }))).rejects.toMatchObject({
-      code: 'timeout',
-      outcome: 'failed',
-    });
+    const error = await lock.run(() => lock.run(action, { timeoutMs: 0 }).catch((busy: unknown) => busy));
+    expect(error).toMatchObject({ code: 'timeout', outcome: 'failed' });
     expect(action).not.toHaveBeenCalled();
   });
 });

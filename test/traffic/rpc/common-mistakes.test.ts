@@ -45,13 +45,6 @@ it('a subclass of RequestError keeps its outcome', async () => {
   await expect(setUp([], { order }).order()).rejects.toMatchObject({ code: 'sold-out', outcome: 'failed' });
 });
 
-it('a subclass of RequestError that states no outcome causes no retry', async () => {
-  class Down extends RequestError {}
-  let calls = 0;
-  const order = () => Promise.reject(new Down('unavailable', `call ${++calls}`));
-  await expect(setUp([], { order }).order()).rejects.toMatchObject({ message: 'call 1', outcome: 'unknown' });
-});
-
 describe('authentication', () => {
   it.each([false, '', NaN, new Error('no'), Promise.resolve(false), (function* () {})()])(
     'refuses the identity %o',
@@ -79,14 +72,19 @@ describe('an idempotency key', () => {
 });
 
 it.each([
-  ['timeout', 1],
-  ['dependency-failed', 1],
-  ['sold-out', 0],
-])('a `%s` error thrown by a handler keeps the outcome `failed` and logs %i warnings', async (code, count) => {
-  const warnings = catchWarnings();
-  const { order } = setUp([], { order: () => Promise.reject(new RequestError(code, 'nothing was done')) });
-  await expect(order()).rejects.toMatchObject({ code, outcome: 'failed' });
-  expect(warnings).toHaveLength(count);
+  ['timeout', 'unknown'],
+  ['connection-lost', 'unknown'],
+  ['reply-dropped', 'unknown'],
+  ['invalid-output', 'unknown'],
+  ['dependency-failed', 'unknown'],
+  ['internal', 'unknown'],
+  ['unavailable', 'failed'],
+  ['sold-out', 'failed'],
+])('a RequestError with the code `%s` has the outcome `%s` unless it states one', (code, outcome) => {
+  for (const Class of [RequestError, class extends RequestError {}])
+    expect(
+      [undefined, 'failed' as const].map((stated) => new Class(code, '', stated && { outcome: stated })),
+    ).toMatchObject([{ outcome }, { outcome: 'failed' }]);
 });
 
 it('a handler is called as a method of its object', async () => {

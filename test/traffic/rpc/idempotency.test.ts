@@ -17,7 +17,8 @@ import { Scene } from './scene.ts';
 const bank = defineService('bank', { pay: method({ input: type<number>(), output: type<number>() }) });
 
 const owner = ({ metadata }: CallContext): string => metadata['authorization'] ?? '';
-const keysOn = ({ clock }: Scene, options = {}) => idempotencyKeys({ store: memoryStore({ clock }), owner, ...options });
+const keysOn = ({ clock }: Scene, options = {}) =>
+  idempotencyKeys({ store: memoryStore({ clock }), owner, ...options });
 
 async function scene(options = {}) {
   const time = new Scene();

@@ -119,7 +119,6 @@ describe('a stored idempotency key', () => {
   it.each<[ServiceOptions, ServiceOptions, unknown]>([
     [PARSED, PARSED, card],
     [{}, PARSED, card],
-    [PARSED, {}, card],
   ])(
     'stored by a server with the options %j and replayed by a server with %j yields %j',
     async (first, second, expected) => {

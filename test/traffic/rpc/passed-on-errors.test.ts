@@ -101,7 +101,7 @@ describe('an RPC server', () => {
 
   it.each([
     [new RequestError('not-found', 'no such order'), 'failed'],
-    [new NotFound('not-found', 'no such order'), 'unknown'],
+    [new NotFound('not-found', 'no such order'), 'failed'],
     [new QuorateError('no-such-order', 'no such order'), 'unknown'],
   ])('sends the message of an error that the handler created, and does not report it (%#)', async (thrown, outcome) => {
     const { buy, reported } = await start('TCP', () => Promise.reject(thrown));

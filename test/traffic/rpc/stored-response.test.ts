@@ -59,3 +59,13 @@ describe('a stored response', () => {
     );
   });
 });
+
+it.each([true, false])('an output is parsed exactly once, whether it was stored parsed (%s) or not', (isParsed) => {
+  const parse = (output: unknown) => ({ euros: (output as { cents: number }).cents / 100 });
+  const row = { cents: 250, passwordHash: 'secret' };
+  expect(replay(storedOutput(isParsed ? parse(row) : row, isParsed), parse)).toEqual({ euros: 2.5 });
+});
+
+it('a parsed output is replayed after its method has lost its schema', () => {
+  expect(replay(storedOutput({ euros: 2.5 }, true))).toEqual({ euros: 2.5 });
+});

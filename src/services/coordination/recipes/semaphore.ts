@@ -3,13 +3,7 @@ import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { checkName } from '../checks.ts';
 import { SessionLostError } from '../errors.ts';
 import type { CoordinationStore } from '../store.ts';
-import {
-  retryCall,
-  retryWhenLost,
-  signalOf,
-  withLockOptions,
-  type LockOptions,
-} from '../waits.ts';
+import { retryCall, retryWhenLost, signalOf, withLockOptions, type LockOptions } from '../waits.ts';
 import { runFiniteWait } from './holders.ts';
 import { runSupervised, unlessClosing, type Grant } from './grant.ts';
 import { PermitWaiters } from './permit-waiters.ts';

@@ -52,6 +52,7 @@ export function checkSettlement(decision: CommitDecision, reason: string): void 
   const allowed = `a string of 1 to ${MAX_REASON_LENGTH} characters that says who settles the transaction and why`;
   if (typeof reason !== 'string' || reason.trim() === '' || reason.length > MAX_REASON_LENGTH)
     throw new InvalidOptionError('reason', reason, allowed);
+  if (!reason.isWellFormed()) throw new InvalidOptionError('reason', reason, 'a string without lone surrogates');
 }
 
 /** The last 1,000 manual settlements on a node. */

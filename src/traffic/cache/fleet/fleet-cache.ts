@@ -3,6 +3,7 @@
  * Other members fetch the value from the owner, and keep a short-lived copy in their hot cache.
  */
 import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
+import { isEncodableText } from '../../../base/codec/utf8.ts';
 import { packTypes, unpackTypes } from '../../../base/codec/value-types.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
@@ -217,6 +218,7 @@ export class FleetCache<Value> implements AsyncDisposable {
    * key's owner; the signal's reason if it aborts
    */
   async fetch(key: string, options?: FetchOptions): Promise<Value | undefined> {
+    checkSendable(key);
     if (this.#hasLeft) this.#main.delete(key); // the deletes of other members no longer arrive
     const isLocal = this.#hasLeft || this.#ownerOf(key) === this.#id;
     return isLocal ? this.#main.fetch(key, options) : this.#hot.fetch(key, options);
@@ -231,6 +233,7 @@ export class FleetCache<Value> implements AsyncDisposable {
    * If `members` is a source, deletes wait up to `ownerTimeoutMs` for its list to be known.
    */
   async delete(key: string): Promise<void> {
+    checkSendable(key);
     await this.#invalidate([String(key)], () => this.#deleteEverywhere(key));
   }
 
@@ -481,4 +484,9 @@ function parseResponse(body: unknown): OwnerResponse<unknown> {
 function keyVariantsOf(key: unknown): readonly unknown[] {
   if (typeof key === 'number') return [key, String(key)];
   return typeof key === 'string' && String(Number(key)) === key ? [key, Number(key)] : [key];
+}
+
+/** Refuses a key that the codec would refuse later, together with the other deletes of its batch. */
+function checkSendable(key: string): void {
+  if (!isEncodableText(String(key))) throw new InvalidOptionError('key', key, 'a string without lone surrogates');
 }

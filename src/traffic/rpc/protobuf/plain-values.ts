@@ -20,7 +20,9 @@ export function isPlainValue(type: MessageType, value: unknown): boolean {
   if (wellKnownType === 'FieldMask') return typeof value === 'string' || Array.isArray(value);
   if (wellKnownType === 'ListValue') return Array.isArray(value);
   if (wellKnownType === 'Value')
-    return isObject(value) ? !hasKind(type, value) && (hasOtherKeys(type, value) || isEmpty(value)) : value !== undefined;
+    return isObject(value)
+      ? !hasKind(type, value) && (hasOtherKeys(type, value) || isEmpty(value))
+      : value !== undefined;
   if (wellKnownType !== 'Struct' || !isObject(value)) return false;
   // A Struct in message form is `{ fields: { name: Value } }`, but a native object may have a key `fields` too. Tell
   // them apart by whether the entries look like `Value` messages.

@@ -171,7 +171,8 @@ class MessageNormalizer {
     if (scalar === undefined) return this.#normalizeMessage(message!, value, source);
     const normalized = scalar.fit(source === 'json' ? scalarFromJson(field, value) : value);
     if (normalized !== undefined || (source === 'json' && isNewEnumValue(field, value))) return normalized;
-    const converted = source === 'program' && field.resolvedType === null ? convertScalar(field.type, value) : undefined;
+    const converted =
+      source === 'program' && field.resolvedType === null ? convertScalar(field.type, value) : undefined;
     return scalar.fit(converted) ?? refuse(scalar.problem(converted ?? value));
   }
 }

@@ -303,7 +303,9 @@ export function testCallGuarantees(transport: RpcTestTransport): void {
   });
 
   it('fails with `result-not-kept` when a stream is repeated with the same idempotency key', async () => {
-    const { client, seen } = await scene(transport, () => [1, 2], { middleware: [idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })] });
+    const { client, seen } = await scene(transport, () => [1, 2], {
+      middleware: [idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })],
+    });
     const options: CallOptions = { key: 'k', metadata: { 'idempotency-key': 'k' } };
     expect(await read(client.list(1, options))).toEqual([1, 2]);
     expect(await failure(read(client.list(1, options)))).toMatchObject({ code: 'result-not-kept', ...UNKNOWN });
@@ -313,7 +315,9 @@ export function testCallGuarantees(transport: RpcTestTransport): void {
   it.each(['internal', 'dependency-failed'])('replays the error `%s` for a repeated idempotency key', async (code) => {
     const inner = await scene(transport, throws('sold-out'));
     const handle = code === 'internal' ? throwBug : () => pay(inner.client);
-    const { client, seen } = await scene(transport, handle, { middleware: [idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })] });
+    const { client, seen } = await scene(transport, handle, {
+      middleware: [idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })],
+    });
     const call = (): Promise<unknown> => failure(client.pay(1, { key: 'k', metadata: { 'idempotency-key': 'k' } }));
     expect([await call(), await call()]).toMatchObject(Array(2).fill({ code, ...UNKNOWN }));
     expect(seen.runs).toBe(1);

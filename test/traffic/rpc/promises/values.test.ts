@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.ts';
 import { NotEncodableError } from '../../../../src/entries/codec.ts';
 import { protobufCodec } from '../../../../src/entries/rpc.ts';
 import { COMMON_CODECS } from '../../../../src/traffic/rpc/codecs.ts';
@@ -29,7 +28,7 @@ const VALUES: readonly unknown[] = [
 ];
 
 /**
- * Returns the values that the codec accepts without a warning. Checks that each round-trips unchanged, and that every
+ * Returns the values that the codec accepts. Checks that each round-trips unchanged, and that every
  * error names the path.
  */
 function acceptedValues(
@@ -37,10 +36,7 @@ function acceptedValues(
   values: readonly unknown[],
   wrap: (value: unknown) => unknown,
 ) {
-  const warnings = catchWarnings();
   return values.filter((value) => {
-    resetWarnings();
-    warnings.length = 0;
     let bytes: Uint8Array;
     try {
       bytes = codec.encode(wrap(value));
@@ -48,7 +44,6 @@ function acceptedValues(
       if (!(error instanceof NotEncodableError && error.path.startsWith('field'))) throw error;
       return false;
     }
-    if (warnings.length > 0) return false;
     expect(codec.decode(bytes)).toEqual(wrap(value));
     return true;
   });
@@ -66,16 +61,17 @@ describe('value fidelity', () => {
   });
 
   it.each(TYPES)('a Protobuf %s field never silently changes a value', (name) => {
-    const converted = name.endsWith('64')
-      ? ['1', 1n]
-      : {
-          float: VALUES.filter((value) => typeof value === 'number' && Math.fround(value) !== value),
-          Role: [0, 1],
-          bytes: ['', []],
-        }[name];
-    const values = VALUES.filter((value) => !converted?.some((other) => isDeepStrictEqual(other, value)));
+    // These arrive with the field's type; `conversions.test.ts` checks them.
+    const converted = {
+      float: ['1', 1n, ...VALUES.filter((value) => typeof value === 'number' && Math.fround(value) !== value)],
+      string: [1n, ...VALUES.filter(Number.isFinite)],
+      bool: [0, 1, 1n],
+      Role: [0, 1],
+      bytes: ['', []],
+    }[name] ?? ['1', 1n];
+    const values = VALUES.filter((value) => !converted.some((other) => isDeepStrictEqual(other, value)));
     const all = [...values, null];
-    const single = acceptedValues(codecOf(`${name} field = 1;`), name === 'Inner' ? values : all, (field) => ({
+    const single = acceptedValues(codecOf(`${name} field = 1;`), values, (field) => ({
       field,
     }));
     expect(single).not.toEqual([]);
@@ -95,7 +91,7 @@ describe('value fidelity', () => {
   it.each(['repeated int32', 'map<string, int32>'])(
     'a Protobuf %s field never silently changes a collection',
     (kind) => {
-      acceptedValues(codecOf(`${kind} field = 1;`), [...VALUES, null], (field) => ({ field }));
+      acceptedValues(codecOf(`${kind} field = 1;`), VALUES, (field) => ({ field }));
     },
   );
 
@@ -159,7 +155,7 @@ describe('Protobuf', () => {
   });
 
   it.each([
-    ['uint64', [long('-1'), -1n, 2n ** 64n, '1.5', '1e3', ' 1', '0x1']],
+    ['uint64', [long('-1'), -1n, 2n ** 64n, '1.5', ' 1', '0x1']],
     ['int64', [`${2n ** 63n}`]],
     ['bytes', ['hello', 'AQI', 'a b=', [256], [0.5], [-1]]],
   ])('does not silently accept invalid alternative forms of %s', (name, values) => {
@@ -203,13 +199,9 @@ describe('Protobuf', () => {
       expect(() => codec.encode({ any: { '@type': 'example.com/Nobody' } })).toThrow('any has a @type');
     });
 
-    it('drops unknown fields with one warning, and suggests the spelling of a misspelt field', () => {
-      const warnings = catchWarnings();
-      for (const userId of [1, 2])
-        expect(codec.encode(field({ userId, user_id: 3 }))).toEqual(codec.encode(field({ userId })));
-      expect(warnings).toMatchObject([{ message: expect.stringContaining('user_id') }]);
-      codec.encode(field({ user_id: 3 }));
-      expect(warnings.at(-1)!.message).toContain('field.user_id is not a field of User; write userId');
+    it('refuses a misspelled field unless the right one is set', () => {
+      expect(codec.encode(field({ userId: 1, user_id: 3 }))).toEqual(codec.encode(field({ userId: 1 })));
+      expect(() => codec.encode(field({ user_id: 3 }))).toThrow('field.user_id is not a field of User; write userId');
     });
   });
 

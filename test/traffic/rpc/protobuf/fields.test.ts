@@ -30,21 +30,20 @@ it.each([
   ['an unknown field in a map entry', 'map<int32, int32> a = 1;', '0a06080110051809', { 1: 5 }],
   ['a map entry without its message', 'map<int32, Outer> a = 1;', '0a020801', { 1: { a: {} } }],
 ])('the decoder tolerates %s', (_, fields, hex, a) => {
-  expect(codecsOf(fields).input.decode(Buffer.from(hex, 'hex'))).toEqual({ a });
+  expect(structuredClone(codecsOf(fields).input.decode(Buffer.from(hex, 'hex')))).toEqual({ a });
 });
 
 it('an out-of-range field number is rejected instead of wrapping around', () => {
   expect(() => codecsOf('int32 a = 1;').input.decode(Buffer.from('888080801005', 'hex'))).toThrow('out of range');
 });
 
-it.each([
-  ['uint64 a = 1;', { a: { low: -1, high: -1, unsigned: true } }, { a: 2n ** 64n - 1n }],
-  ['map<string, int32> a = 1;', { a: new Map() }, { a: {} }],
-  ['oneof o { int32 a = 1; int32 b = 2; } int32 c = 3;', { a: 0, b: null, c: '1' }, { a: 0, c: 1 }],
-])('a message with the fields %s coerces %o to an equivalent value', (fields, given, expected) => {
-  catchWarnings();
-  const { input } = codecsOf(fields, 'proto3', { int64: 'bigint' });
-  expect(input.decode(input.encode(given))).toEqual(expected);
+it('a field of a oneof may be null beside the field that is set', () => {
+  const { input } = codecsOf('oneof o { int32 a = 1; int32 b = 2; }');
+  expect(input.decode(input.encode({ a: 0, b: null }))).toEqual({ a: 0 });
+});
+
+it.each([undefined, null])('a required field that is %s is refused', (a) => {
+  expect(() => codecsOf('required int32 a = 1;', 'proto2').input.encode({ a })).toThrow('a is required');
 });
 
 it.each([

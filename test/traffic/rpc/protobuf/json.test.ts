@@ -91,7 +91,7 @@ describe('ProtoJSON', () => {
     ['knownTimestamp', { nanos: -1 }],
     ['knownDuration', { seconds: 1, nanos: -1 }],
     ['knownFieldMask', { paths: ['userId'] }],
-    ['knownValue', {}],
+    ['knownValue', { stringValue: null }],
     ['knownValue', { numberValue: NaN }],
     ['knownAny', { type_url: 'a/shop.Nothing' }],
   ])('refuses to encode %s with the value %o', (path, value) => {

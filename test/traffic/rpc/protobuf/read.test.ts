@@ -84,7 +84,9 @@ describe('a decoded message', () => {
 
   it('may have unknown fields of all wire types', () => {
     const unknown = '1001 190000000000000000 220100 2b08012c 3500000000 0d00000000';
-    expect(codecsOf('int32 a = 1;').input.decode(hex(`0805 ${unknown}`))).toEqual({ a: 5 });
+    const [{ input }, bytes] = [codecsOf('int32 a = 1;'), hex(`0805 ${unknown}`)];
+    expect(structuredClone(input.decode(bytes))).toEqual({ a: 5 });
+    expect(input.encode(input.decode(bytes)).toHex()).toBe(bytes.toHex());
   });
 
   it.each(['0a01 10 05', '0a02 1a01 61'])('is refused if a field runs past the end of its message: %s', (bytes) => {

@@ -156,10 +156,8 @@ describe('protobufCodec', () => {
     ...['a', 'b', 'x.b'].map((name) => `package ${name}; message M {} service Stock { rpc Get(M) returns (M); }`),
   );
 
-  it('warns and uses the first match when a service name is ambiguous', () => {
-    const warnings = catchWarnings();
-    expect(protobufCodec(twice).of('stock', 'get')!.path).toBe('a.Stock/Get');
-    expect(warnings).toMatchObject([{ message: expect.stringContaining('a.Stock or b.Stock or x.b.Stock') }]);
+  it('throws when a service name is ambiguous', () => {
+    expect(() => protobufCodec(twice).of('stock', 'get')).toThrow('a.Stock or b.Stock or x.b.Stock');
   });
 
   it('protobufService throws when a service name is ambiguous', () => {

@@ -14,7 +14,7 @@ describe('a well-known type', () => {
 
   it.each<[string, unknown[]]>([
     ['Struct', [{}, { a: [1, null, { stringValue: 'b' }] }, { fields: [] }, { fields: { a: 1, b: {} } }, { $gt: 1 }]],
-    ['Value', ['', false, 0, [], { kind: 'boolValue' }, { kind: 'a', boolValue: null }]],
+    ['Value', ['', false, 0, null, {}, [], { kind: 'boolValue' }, { kind: 'a', boolValue: null }]],
     [
       'Struct',
       [
@@ -37,33 +37,15 @@ describe('a well-known type', () => {
 
   it.each<[string, unknown, unknown]>([
     ['Timestamp', new Date(-1), '1969-12-31T23:59:59.999Z'],
-    ['Timestamp', { seconds: 1, label: 'a' }, '1970-01-01T00:00:01Z'],
     ['Duration', { $typeName: 'google.protobuf.Duration' }, '0s'],
     ['FieldMask', ['user_id', 'name'], 'userId,name'],
     ['Int64Value', 2n ** 60n, '1152921504606846976'],
     ['BytesValue', Uint8Array.of(1), 'AQ=='],
-    ['Int32Value', '', undefined],
-    ['StringValue', false, undefined],
-    ['Value', null, undefined],
-    ['Duration', { nanos: 5e8, label: 'a' }, '0.500s'],
-    ['Value', { boolValue: false, id: 1 }, false],
-    ['Struct', { fields: { a: { numberValue: 1, id: 2 } }, id: 3 }, { a: 1 }],
     ['Struct', { fields: { a: { numberValue: 1, kind: 'numberValue' } }, b: undefined }, { a: 1 }],
     ['Struct', { $type: 'google.protobuf.Struct', fields: { a: { boolValue: true } } }, { a: true }],
     ['Any', { '@type': '.shop.Item', count: 1 }, { '@type': '/shop.Item', count: '1' }],
   ])('%s sends %o as %o', (type, value, json) => {
-    catchWarnings();
     expect(sent(type, value)).toEqual(json);
-  });
-
-  it.each([
-    [null, undefined],
-    [{}, {}],
-  ])('Value warns that %o is sent as unset', (knownValue, arrived) => {
-    const warnings = catchWarnings();
-    const binary = stock.codec!.of('', 'echoAll')!.input;
-    expect((binary.decode(binary.encode({ knownValue })) as { knownValue?: object }).knownValue).toEqual(arrived);
-    expect(warnings).toMatchObject([{ message: expect.stringContaining('knownValue is sent as not set') }]);
   });
 
   it.each<[string, unknown, string]>([
@@ -71,8 +53,12 @@ describe('a well-known type', () => {
     ['Timestamp', new Date(NaN), 'invalid Date'],
     ['Timestamp', 5, 'must be a plain object'],
     ['Duration', { minutes: 5 }, 'knownDuration.minutes is not a field of Duration; write { seconds, nanos }'],
-    ['Any', { typeUrl: 'a/shop.Item', value: [8, 1] }, 'write { type_url, value }'],
+    ['Any', { typeUrl: 'a/shop.Item', value: [8, 1] }, 'write type_url'],
     ['BoolValue', { on: true }, 'write { value }'],
+    ['Duration', { seconds: 1, minutes: 5 }, 'minutes is not a field'],
+    ['Value', { boolValue: false, id: 1 }, 'id is not a field'],
+    ['Struct', { fields: { a: { numberValue: 1 } }, id: 3 }, 'id is not a field'],
+    ['Int32Value', '', 'must be a whole number'],
   ])('%s refuses %o', (type, value, problem) => {
     expect(() => sent(type, value)).toThrow(problem);
   });
@@ -90,15 +76,30 @@ describe('a reader with an older .proto file', () => {
     expect(warnings).toMatchObject([{ message: expect.stringContaining('enum Role') }]);
   });
 
-  it.each([true, false])('writes newer fields back only with keepUnknownFields: %s', (keepUnknownFields) => {
+  it.each([{}, { keepUnknownFields: false }])('writes newer fields back unless told not to: %j', (options) => {
     const warnings = catchWarnings();
     const known = 'optional int32 a = 1; optional Outer inner = 2;';
-    const older = codecsOf(known, 'proto3', { keepUnknownFields }).input;
+    const older = codecsOf(known, 'proto3', options).input;
     const newer = codecsOf(`${known} repeated string b = 3;`).input;
     const read = older.decode(newer.encode({ a: 1, b: ['x', 'y'], inner: { b: ['x', 'y'] } })) as object;
-    const b = keepUnknownFields ? ['x', 'y'] : [];
+    const b = 'keepUnknownFields' in options ? [] : ['x', 'y'];
     expect(newer.decode(older.encode({ ...read, a: 2 }))).toEqual({ a: 2, b, inner: { b } });
     expect(warnings).toEqual([]);
+  });
+
+  it('keeps unknown fields on both sides of a known field, and a long list of them', () => {
+    const older = codecsOf('int32 b = 2;').input;
+    const newer = codecsOf('string a = 1; int32 b = 2; repeated string c = 3;').input;
+    const message = { a: 'x', b: 1, c: Array<string>(200_000).fill('') };
+    expect(newer.decode(older.encode(older.decode(newer.encode(message))))).toEqual(message);
+  });
+
+  it("does not let a request's unknown fields set the fields of another message type", () => {
+    const { root } = protobuf.parse(`syntax = "proto3"; service S { rpc Add(NewUser) returns (User); }
+      message NewUser { string name = 1; } message User { string name = 1; bool is_admin = 2; }`);
+    const { input, output } = protobufCodec(root).of('s', 'add')!;
+    const request = input.decode(output.encode({ name: 'ann', isAdmin: true })) as object;
+    expect(output.decode(output.encode({ ...request, isAdmin: false }))).toEqual({ name: 'ann', isAdmin: false });
   });
 });
 
