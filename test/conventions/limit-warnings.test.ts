@@ -2,7 +2,6 @@ import { expect, it, vi } from 'vitest';
 import { resetWarnings } from '../../src/base/core/report.ts';
 import { RateLimiter } from '../../src/entries/resilience.ts';
 import { openMemoryProjection, Projection } from '../../src/entries/stream.ts';
-import { VirtualClock } from '../../src/entries/testing.ts';
 import { World } from '../services/stream/world.ts';
 
 async function countWarnings(act: () => unknown): Promise<number> {

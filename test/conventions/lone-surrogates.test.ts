@@ -1,6 +1,6 @@
 // A string that was cut within a character is refused in a caller's own value. In an error's text, it stops nothing.
 import { expect, it, vi } from 'vitest';
-import { FleetCache } from '../../src/entries/cache.ts';
+import { FleetCache } from '../../src/entries/cache/fleet.ts';
 import { ByteWriter, messagePackCodec } from '../../src/entries/codec.ts';
 import { openRequests, RequestError } from '../../src/entries/host.ts';
 import { defineState, map } from '../../src/entries/state.ts';
@@ -37,12 +37,11 @@ it('a state refuses an argument with a lone surrogate, and survives an error wit
   const fail = (_: unknown, length: number): void => {
     throw new RequestError('no', `a${'😀'.repeat(length)}`.slice(0, -1));
   };
-  const definition = defineState({
-    name: 'notes',
-    collections: { notes: map<string, { text: string }>() },
-    commands: { fail, put: ({ notes }, note: { text: string }) => void notes.set('k', note) },
-    queries: { failToRead: fail, get: ({ notes }) => notes.get('k') },
-  });
+  const definition = defineState(
+    { notes: map<string, { text: string }>() },
+    { fail, put: ({ notes }, note: { text: string }) => void notes.set('k', note) },
+    { failToRead: fail, get: ({ notes }) => notes.get('k') },
+  );
   await using member = await openTestState(definition);
   const { state } = member;
   await expect(state.put({ text: CUT })).rejects.toMatchObject(REFUSED);

@@ -16,7 +16,6 @@ import {
 import { httpClient, httpHandler } from '../../../../src/entries/rpc/http.ts';
 import { Scene } from '../scene.ts';
 import { root, shop, stock } from './shop.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 
 const BIG = 2n ** 62n + 1n;
 
