@@ -1,5 +1,6 @@
 import type { NodeId } from 'quorate/core';
-import { MalformedError } from 'quorate/core';
+import { isQuorateError, MalformedError } from 'quorate/core';
+import { RequestError } from 'quorate/host';
 import type { Identity } from './certificates.ts';
 import type { Json, Page } from './kv-state-machine.ts';
 
@@ -100,4 +101,14 @@ export function parseRequest(body: unknown): KvRequest {
   if (op === 'status') return { op };
   if (op === 'dump' && typeof from === 'number' && Number.isSafeInteger(from) && from >= 0) return { op, from };
   throw new MalformedError('the request is none that this server knows');
+}
+
+/**
+ * Throws the error of a handler's only effect as the handler's own, so that a refusal keeps the outcome `failed`. An
+ * error that a handler merely passes on arrives as `unknown`.
+ */
+export function throwAsOwn(error: unknown): never {
+  if (!isQuorateError(error) || error.outcome !== 'failed') throw error;
+  const { details } = error as Partial<RequestError>;
+  throw new RequestError(error.code, error.message, { outcome: 'failed', details, cause: error });
 }

@@ -16,6 +16,7 @@ import {
   HOST,
   KV_CHANNEL,
   parseRequest,
+  throwAsOwn,
   type FromServer,
   type JoinOptions,
   type KvRequest,
@@ -79,7 +80,7 @@ async function join(
     fail,
   );
   open.push(node.log);
-  requests.serve((body) => answer(node, map, parseRequest(body)));
+  requests.serve((body) => answer(node, map, parseRequest(body)).catch(throwAsOwn));
   sendToParent({ type: 'joined' });
 }
 

@@ -7,6 +7,6 @@ const codec = messagePackCodec();
 export default {
   'a string that is cut inside a character': [
     ['is short', () => codec.decode(codec.encode(truncatedEmoji(49))), { gives: truncatedEmoji(49) }],
-    ['is long', () => codec.encode(truncatedEmoji(51)), { warns: 'lone surrogate' }],
+    ['is long', () => codec.encode(truncatedEmoji(51)), { refused: 'lone surrogate' }],
   ],
 } satisfies Mistakes;

@@ -48,8 +48,7 @@ export default {
         'traffic/cache/fleet-invalidator.test.ts',
     },
     rpc: {
-      'a call that fails after its key expired does not evict a later call with the same key':
-        'traffic/rpc/idempotency.test.ts',
+      'keeps a key that is claimed again while its delete is in flight': 'traffic/rpc/stored-key-claims.test.ts',
       'closing a client twice leaves its transport usable for later clients': 'traffic/rpc/endpoint.test.ts',
     },
     kubernetes: { 'loses a Lease that was deleted and restored from a copy': 'services/kubernetes/protocol.test.ts' },

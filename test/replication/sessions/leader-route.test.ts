@@ -1,11 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sleep } from '../../../src/base/waiting/index.ts';
 import type { Transport } from '../../../src/entries/core.ts';
-import { openRequests, type ReplicatedLog } from '../../../src/entries/host.ts';
+import { openRequests, RequestError, type ReplicatedLog } from '../../../src/entries/host.ts';
 import { LeaderRoute, serveClients } from '../../../src/entries/host/sessions.ts';
 import { NotLeaderError } from '../../../src/entries/raft.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+
+const redirectToB = (): RequestError => new RequestError('not-leader', 'ask b', { details: { leader: 'b' } });
 
 /** Starts members of a fake log. Followers redirect to the leader, which responds with its id. */
 function start(leaderOf: (id: string) => string | null, addresses: Readonly<Record<string, string | null>>) {
@@ -48,7 +50,7 @@ describe('LeaderRoute', () => {
     const [a, b] = ['a', 'b'].map((id) => openRequests(network.transport(id).channel('clients'), { clock }));
     a!.serve((body) => {
       if (body === 'members') return { a: null, b: null };
-      return body === 'watch' ? new Promise(() => {}) : Promise.reject(new NotLeaderError('b'));
+      return body === 'watch' ? new Promise(() => {}) : Promise.reject(redirectToB());
     });
     b!.serve((body) => (body === 'members' ? {} : 'b'));
     const transport = network.transport('client');
@@ -82,7 +84,7 @@ describe('LeaderRoute', () => {
     open(network.transport('a')).serve((body) => {
       if (typeof body === 'string') return {};
       route.follow('b');
-      return isResponsive ? Promise.reject(new NotLeaderError('b')) : new Promise(() => {});
+      return isResponsive ? Promise.reject(redirectToB()) : new Promise(() => {});
     });
     open(network.transport('b')).serve((body) => (body === 'members' ? {} : 'b'));
     const transport = network.transport('client');
