@@ -14,6 +14,17 @@ export const STEPS: Steps = {
     { programs: ['guide/quorum#3'], replace: ', loopback: true', by: '' },
     { programs: ['guide/requests#2', 'guide/tutorials/sharded-service'], replace: /loopback: true,\s+/g, by: '' },
   ],
+  'Give `idempotencyKeys` a `store` and an `owner`': [
+    { programs: ['examples/rpc#9'], replace: /^/g, by: "import { memoryStore } from 'quorate/coordination';\n" },
+    {
+      programs: ['examples/rpc#9'],
+      replace: 'idempotencyKeys()',
+      by: "idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })",
+    },
+  ],
+  'Delete `multiStep`': [
+    { programs: ['guide/errors#2', 'guide/tutorials/sharded-service'], replace: /multiStep: true,?\s+/g, by: '' },
+  ],
   'Pass equal weights for equal shares': [{ programs: ['guide/balancer#2'], replace: '// => 0', by: '// => 10' }],
   'Give `JumpHash` names that sort last': [{ programs: ['guide/hashing#4'], replace: /^.*=> 80 %\n/gm, by: '' }],
 };

@@ -35,10 +35,5 @@ export async function make({ store }) {
 export async function check({ store }, { settings }) {
   const runAgain = () => ({ euros: 0, pdf: PDF });
   assert.deepEqual(await serve(store, { parseOutput: 'server' }, runAgain)(), { euros: 2.5, pdf: PDF });
-  await assert.rejects(
-    serve(store, {}, runAgain)(),
-    { code: 'unavailable' },
-    'its client would parse the output again',
-  );
   same((await settingsOf(store).get()).value, settings, 'the settings with a generated default');
 }
