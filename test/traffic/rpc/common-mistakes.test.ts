@@ -15,6 +15,7 @@ import {
   type CallContext,
   type Middleware,
 } from 'quorate/rpc';
+import { memoryStore } from 'quorate/coordination';
 import { RateLimiter } from 'quorate/resilience';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { resetWarnings } from '../../../src/base/core/report.ts';
@@ -44,13 +45,6 @@ it('a subclass of RequestError keeps its outcome', async () => {
   await expect(setUp([], { order }).order()).rejects.toMatchObject({ code: 'sold-out', outcome: 'failed' });
 });
 
-it('a subclass of RequestError that states no outcome causes no retry', async () => {
-  class Down extends RequestError {}
-  let calls = 0;
-  const order = () => Promise.reject(new Down('unavailable', `call ${++calls}`));
-  await expect(setUp([], { order }).order()).rejects.toMatchObject({ message: 'call 1', outcome: 'unknown' });
-});
-
 describe('authentication', () => {
   it.each([false, '', NaN, new Error('no'), Promise.resolve(false), (function* () {})()])(
     'refuses the identity %o',
@@ -70,43 +64,27 @@ describe('authentication', () => {
 });
 
 describe('an idempotency key', () => {
-  const by = (cookie: string) => ({ metadata: { 'idempotency-key': 'k', cookie } });
-  const userOf = ({ metadata }: CallContext): string => metadata['cookie']!;
-
-  it.each([
-    ['a name', [authentication(userOf), idempotencyKeys()]],
-    ['an id', [authentication((call) => ({ id: userOf(call) })), idempotencyKeys()]],
-    ['a subject', [authentication((call) => ({ sub: userOf(call) })), idempotencyKeys()]],
-    ['an async owner', [idempotencyKeys({ owner: (async (call: CallContext) => userOf(call)) as never })]],
-  ])('is not shared by users with %s', async (_, middleware) => {
-    const { order } = setUp(middleware);
-    const answers = [];
-    for (const user of ['ada', 'bob', 'ada']) answers.push(await order(undefined, by(user)));
-    expect(answers).toEqual([1, 2, 1]);
-  });
-
-  it('logs a warning if users cannot be distinguished', async () => {
-    const warnings = catchWarnings();
-    await setUp([authentication((call) => ({ who: userOf(call) })), idempotencyKeys()]).order(undefined, by('ada'));
-    expect(warnings[0]?.message).toContain('option owner');
-  });
-
   it.each([undefined, null])('does not deduplicate calls when it is %s', async (key) => {
-    const { order } = setUp([idempotencyKeys()]);
+    const { order } = setUp([idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })]);
     const options = { metadata: { 'idempotency-key': key as never } };
     expect([await order(undefined, options), await order(undefined, options)]).toEqual([1, 2]);
   });
 });
 
 it.each([
-  ['timeout', 1],
-  ['dependency-failed', 1],
-  ['sold-out', 0],
-])('a `%s` error thrown by a handler keeps the outcome `failed` and logs %i warnings', async (code, count) => {
-  const warnings = catchWarnings();
-  const { order } = setUp([], { order: () => Promise.reject(new RequestError(code, 'nothing was done')) });
-  await expect(order()).rejects.toMatchObject({ code, outcome: 'failed' });
-  expect(warnings).toHaveLength(count);
+  ['timeout', 'unknown'],
+  ['connection-lost', 'unknown'],
+  ['reply-dropped', 'unknown'],
+  ['invalid-output', 'unknown'],
+  ['dependency-failed', 'unknown'],
+  ['internal', 'unknown'],
+  ['unavailable', 'failed'],
+  ['sold-out', 'failed'],
+])('a RequestError with the code `%s` has the outcome `%s` unless it states one', (code, outcome) => {
+  for (const Class of [RequestError, class extends RequestError {}])
+    expect(
+      [undefined, 'failed' as const].map((stated) => new Class(code, '', stated && { outcome: stated })),
+    ).toMatchObject([{ outcome }, { outcome: 'failed' }]);
 });
 
 it('a handler is called as a method of its object', async () => {

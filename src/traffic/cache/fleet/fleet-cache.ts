@@ -3,6 +3,7 @@
  * Other members fetch the value from the owner, and keep a short-lived copy in their hot cache.
  */
 import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
+import { isEncodableText } from '../../../base/codec/utf8.ts';
 import { packTypes, unpackTypes } from '../../../base/codec/value-types.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
@@ -519,6 +520,8 @@ function parseResponse(body: unknown): OwnerResponse<unknown> {
 /** Members exchange keys as strings, so a delete would miss a key of any other type. @throws InvalidOptionError */
 function checkKey(key: string): void {
   if (typeof key !== 'string') throw new InvalidOptionError('key', key, 'a string');
+  // The codec would refuse it later, together with the other deletes of its batch.
+  if (!isEncodableText(key)) throw new InvalidOptionError('key', key, 'a string without lone surrogates');
 }
 
 /** Whether the transport dials a peer, and has not learned that it is down. */
