@@ -25,32 +25,28 @@ export interface Books {
 
 const quick = { idempotent: true, timeoutMs: 2000 } as const;
 
-export const shop = defineService(
-  'shop',
-  {
-    /** Executes a command. Returns the position of its event, or `null` if the command is rejected. */
-    execute: method({
-      input: type<{ readonly order: string; readonly id: string; readonly command: OrderCommand }>(),
-      output: type<string | null>(),
-      ...quick,
-    }),
-    /** Waits for the projection to reach `position`, then returns whether the order is paid. */
-    isPaid: method({
-      input: type<{ readonly order: string; readonly position: string }>(),
-      output: type<boolean>(),
-      ...quick,
-    }),
-    untilReady: method({ input: type<number>(), ...quick }),
-    /** Stops a version of the projection in this process. */
-    retire: method({ input: type<number>(), ...quick }),
-    drop: method({ input: type<number>(), ...quick }),
-    /** Returns the totals once all consumers have caught up. */
-    books: method({ output: type<Books>(), idempotent: true, timeoutMs: 10_000 }),
-    /** Stops all consumers of this process. */
-    stop: method({ idempotent: true, timeoutMs: 10_000 }),
-    deleteStream: method({ idempotent: true, timeoutMs: 10_000 }),
-  },
-  { parseOutput: 'server' },
-);
+export const shop = defineService('shop', {
+  /** Executes a command. Returns the position of its event, or `null` if the command is rejected. */
+  execute: method({
+    input: type<{ readonly order: string; readonly id: string; readonly command: OrderCommand }>(),
+    output: type<string | null>(),
+    ...quick,
+  }),
+  /** Waits for the projection to reach `position`, then returns whether the order is paid. */
+  isPaid: method({
+    input: type<{ readonly order: string; readonly position: string }>(),
+    output: type<boolean>(),
+    ...quick,
+  }),
+  untilReady: method({ input: type<number>(), ...quick }),
+  /** Stops a version of the projection in this process. */
+  retire: method({ input: type<number>(), ...quick }),
+  drop: method({ input: type<number>(), ...quick }),
+  /** Returns the totals once all consumers have caught up. */
+  books: method({ output: type<Books>(), idempotent: true, timeoutMs: 10_000 }),
+  /** Stops all consumers of this process. */
+  stop: method({ idempotent: true, timeoutMs: 10_000 }),
+  deleteStream: method({ idempotent: true, timeoutMs: 10_000 }),
+});
 
 export type Shop = ServiceClient<typeof shop.methods>;

@@ -32,15 +32,11 @@ export const shopState = defineState(
   },
 );
 
-export const api = defineService(
-  'shop',
-  {
-    restock: method({ input: type<number>(), output: type<number>() }),
-    order: method({ input: type<{ user: string }>(), output: type<string>(), timeoutMs: 30_000 }),
-    summary: method({ output: type<{ stock: number; sold: number }>(), idempotent: true }),
-  },
-  { parseOutput: 'server' },
-);
+export const api = defineService('shop', {
+  restock: method({ input: type<number>(), output: type<number>() }),
+  order: method({ input: type<{ user: string }>(), output: type<string>(), timeoutMs: 30_000 }),
+  summary: method({ output: type<{ stock: number; sold: number }>(), idempotent: true }),
+});
 
 /** The bank and the mail server. After a crash, a call may be repeated with the same key or order. */
 export interface ExternalServices {

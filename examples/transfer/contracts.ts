@@ -18,16 +18,12 @@ export interface BankFaults {
 }
 
 /** The bank service, called by the teller. */
-export const bank = defineService(
-  'bank',
-  {
-    change: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
-    undo: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
-    balances: method({ output: type<Readonly<Record<string, number>>>(), idempotent: true }),
-    behave: method({ input: type<BankFaults>(), idempotent: true }),
-  },
-  { parseOutput: 'server' },
-);
+export const bank = defineService('bank', {
+  change: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
+  undo: method({ input: type<Change>(), idempotent: true, timeoutMs: 1000 }),
+  balances: method({ output: type<Readonly<Record<string, number>>>(), idempotent: true }),
+  behave: method({ input: type<BankFaults>(), idempotent: true }),
+});
 
 /** A typed client for a bank. */
 export type BankClient = ServiceClient<typeof bank.methods>;
@@ -54,13 +50,9 @@ export interface Receipt {
 }
 
 /** The teller service, called by customers. */
-export const teller = defineService(
-  'teller',
-  {
-    transfer: method({ input: type<Transfer>(), output: type<Receipt>(), idempotent: true, timeoutMs: 2000 }),
-  },
-  { parseOutput: 'server' },
-);
+export const teller = defineService('teller', {
+  transfer: method({ input: type<Transfer>(), output: type<Receipt>(), idempotent: true, timeoutMs: 2000 }),
+});
 
 /** The banks of this example. */
 export const BANKS = ['north', 'south'] as const;

@@ -22,18 +22,14 @@ export interface Inventory {
 }
 
 /** The seller service, called by the agency. */
-export const seller = defineService(
-  'seller',
-  {
-    reserve: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
-    confirm: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
-    cancel: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
-    places: method({ output: type<Readonly<Record<string, Inventory>>>(), idempotent: true }),
-    /** Toggles a fault that loses two of every three responses, after applying the operation. */
-    loseAnswers: method({ input: type<boolean>(), idempotent: true }),
-  },
-  { parseOutput: 'server' },
-);
+export const seller = defineService('seller', {
+  reserve: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
+  confirm: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
+  cancel: method({ input: type<Part>(), idempotent: true, timeoutMs: 1000 }),
+  places: method({ output: type<Readonly<Record<string, Inventory>>>(), idempotent: true }),
+  /** Toggles a fault that loses two of every three responses, after applying the operation. */
+  loseAnswers: method({ input: type<boolean>(), idempotent: true }),
+});
 
 /** A typed client for a seller. */
 export type SellerClient = ServiceClient<typeof seller.methods>;
@@ -50,10 +46,6 @@ export interface Booking {
 }
 
 /** The agency service, called by travellers. */
-export const agency = defineService(
-  'agency',
-  {
-    book: method({ input: type<Trip>(), output: type<Booking>(), idempotent: true, timeoutMs: 2000 }),
-  },
-  { parseOutput: 'server' },
-);
+export const agency = defineService('agency', {
+  book: method({ input: type<Trip>(), output: type<Booking>(), idempotent: true, timeoutMs: 2000 }),
+});

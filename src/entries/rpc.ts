@@ -23,7 +23,6 @@ export type {
   Methods,
   OutputOf,
   ServiceDefinition,
-  ServiceOptions,
   StreamKind,
 } from '../traffic/rpc/contract.ts';
 export { implement } from '../traffic/rpc/routes.ts';

@@ -163,6 +163,18 @@ export function isCallResult(error: QuorateError): boolean {
   return CALL_RESULT in error;
 }
 
+const COMMAND_REFUSAL = /* @__PURE__ */ Symbol.for('quorate.command-refusal');
+
+/** Marks the error that a state's command has thrown. An RPC handler may pass its message on to callers. */
+export function markCommandRefusal<Result extends QuorateError>(error: Result): Result {
+  return Object.defineProperty(markCallResult(error), COMMAND_REFUSAL, { value: true });
+}
+
+/** Whether {@link markCommandRefusal} has marked the error. */
+export function isCommandRefusal(error: QuorateError): boolean {
+  return COMMAND_REFUSAL in error;
+}
+
 /**
  * Whether user code created the error to describe its own work. Any other error has only passed through that code,
  * and says nothing about the earlier steps.

@@ -45,6 +45,14 @@ export function isChannelName(value: unknown): value is string {
 }
 
 /**
+ * Decodes a channel's messages in place of `codec.decode`, so that the channel's owner can refuse one that needs too
+ * much memory.
+ *
+ * @throws as a codec does for a malformed message
+ */
+export type DecodingGuard = (codec: Codec, bytes: Uint8Array) => unknown;
+
+/**
  * The `Channel` implementation shared by all built-in transports. It has at most one listener, which also learns of
  * peers that connected earlier.
  */
@@ -53,6 +61,7 @@ export class LocalChannel implements Channel {
   readonly supports: ChannelSupport;
   readonly #host: ChannelHost;
   #listener: ChannelListener | null = null;
+  #guard: DecodingGuard | null = null;
   /**
    * Whether the listener has received the initial peers. Peer events are suppressed until then, to avoid duplicates.
    */
@@ -91,6 +100,15 @@ export class LocalChannel implements Channel {
   localEnd(this: LocalChannel & { readonly codec?: Codec | null }): LocalEnd {
     const { id, isOpen, needsNoAddresses } = this.#host;
     return { id, codec: this.codec, isClosed: !isOpen, needsNoAddresses };
+  }
+
+  guardDecoding(guard: DecodingGuard): void {
+    this.#guard = guard;
+  }
+
+  /** Decodes a message from a peer. @throws if the message is malformed */
+  decode(codec: Codec, bytes: Uint8Array): unknown {
+    return this.#guard === null ? codec.decode(bytes) : this.#guard(codec, bytes);
   }
 
   listen(listener: ChannelListener): () => void {

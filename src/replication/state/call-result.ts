@@ -4,7 +4,7 @@
  */
 import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
 import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { markCallResult } from '../../base/core/outcome.ts';
+import { markCommandRefusal } from '../../base/core/outcome.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import type { SessionAnswer } from '../sessions/answer.ts';
 import { seal } from './seal.ts';
@@ -58,7 +58,7 @@ function isFrozenError(thrown: unknown, message: string): boolean {
  * @param outcome - `failed` for a function that threw, since its changes were rolled back
  */
 export function toError({ code, message, details }: Refusal, outcome: Outcome = 'failed'): RequestError {
-  return markCallResult(new RequestError(code, message, { outcome, details }));
+  return markCommandRefusal(new RequestError(code, message, { outcome, details }));
 }
 
 /** Unwraps the value of a call. @throws RequestError when the function threw */

@@ -5,7 +5,7 @@ import { checkEntry, type AnswerMetadata } from './metadata.ts';
 /**
  * Returns the response metadata of a call, for a handler or middleware to fill in:
  * `answerMetadata(context).trailers['cost'] = '3'`. gRPC and Connect send it to the caller. Plain HTTP sends
- * only the headers, and only with the option `answerHeaders` of `httpHandler`.
+ * only the headers. An invalid name or value fails the call with `internal`.
  */
 export function answerMetadata(context: CallContext): AnswerMetadata {
   return (isInstance(context, ServedCall) ? context.answerMetadata : undefined) ?? { headers: {}, trailers: {} };

@@ -5,9 +5,10 @@ import type { Codec } from '../../base/core/codec.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.ts';
 import { isNativePromise } from '../../base/core/realms.ts';
-import { warnOnce, type Report, type WarnOnce } from '../../base/core/report.ts';
+import type { Report, WarnOnce } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
 import { after, onAbort } from '../../base/waiting/index.ts';
+import type { CallMemory } from './call-memory.ts';
 import { encodeMessage, type MethodCodecs } from './codecs.ts';
 import type { StreamKind } from './contract.ts';
 import { cancelledError, isCallError, markIncomingError } from './errors.ts';
@@ -108,17 +109,14 @@ export type SignalledCalls = OpenCalls<ServedCall>;
 /** A deadline counts as reached this many milliseconds before it is due, because timers can fire slightly early. */
 const TIMER_SLACK_MS = 5;
 
-/**
- * A cancellation that arrives within this time before the deadline is treated as a timeout. The caller's timer starts
- * before the server's, so it also fires earlier.
- */
-const MAX_LAG_MS = 250;
+type CallTarget = Pick<ServedCall, 'service' | 'method' | 'stream'> & { readonly hasInputSchema: boolean };
 
-type CallTarget = Pick<ServedCall, 'service' | 'method' | 'stream'>;
-
-/** Returns the warning function for middleware, which writes to the `log` of the call's server. */
-export function warnerOf(context: CallContext): WarnOnce {
-  return (context as Partial<ServedCall>).warnOnce ?? warnOnce;
+/** The parts of a server that its calls share. */
+export interface CallServices {
+  readonly signals: SignalledCalls;
+  readonly memory: CallMemory;
+  readonly report: Report<[CallContext]>;
+  readonly warnOnce: WarnOnce;
 }
 
 /** The error of a call whose signal has aborted. */
@@ -143,7 +141,7 @@ export class ServedCall implements CallContext, ObservableCall {
   isRunning = true;
   /** The handler's return value, before middleware changed it. */
   returned: unknown;
-  /** Applies the method's output schema, if it has one and the service has `parseOutput: 'server'`. */
+  /** Applies the method's output schema, if it has one. */
   parseOutput: ((output: unknown) => unknown) | undefined;
   /** Whether a logging middleware records this call's error. */
   isLogged = false;
@@ -154,6 +152,10 @@ export class ServedCall implements CallContext, ObservableCall {
   readonly #call: ArrivedCall;
   readonly #callsWithSignals: SignalledCalls;
   readonly #report: Report<[CallContext]>;
+  readonly #memory: CallMemory;
+  readonly #hasInputSchema: boolean;
+  /** The memory that is reserved for the input, or for the last item of the input stream. */
+  #inputBytes = 0;
   #metadata: Metadata | null = null;
   #controller: AbortController | null = null;
   #unwatch: (() => void) | null = null;
@@ -161,15 +163,12 @@ export class ServedCall implements CallContext, ObservableCall {
   #isEnded = false;
   /** How long the handler may continue after its caller has stopped waiting; set by `setGracePeriod`. */
   #graceMs = 0;
-  #alwaysGetsGrace = false;
   #cancelGrace: Cancel | null = null;
 
   constructor(
-    { service, method, stream }: CallTarget,
+    { service, method, stream, hasInputSchema }: CallTarget,
     call: ArrivedCall,
-    signals: SignalledCalls,
-    report: Report<[CallContext]>,
-    warnOnce: WarnOnce,
+    { signals, memory, report, warnOnce }: CallServices,
   ) {
     this.service = service;
     this.method = method;
@@ -179,6 +178,23 @@ export class ServedCall implements CallContext, ObservableCall {
     this.#callsWithSignals = signals;
     this.#report = report;
     this.warnOnce = warnOnce;
+    this.#memory = memory;
+    this.#hasInputSchema = hasInputSchema;
+  }
+
+  /**
+   * Counts the memory of the input until the handler ends. An item of a stream replaces the previous item.
+   *
+   * @throws RequestError with code `too-large` or `overloaded`
+   */
+  holdInput(input: unknown): void {
+    this.releaseInput();
+    if (!this.#isEnded) this.#inputBytes = this.#memory.reserveInput(input, this.#hasInputSchema, this.stream);
+  }
+
+  releaseInput(): void {
+    this.#memory.release(this.#inputBytes);
+    this.#inputBytes = 0;
   }
 
   /**
@@ -259,7 +275,7 @@ export class ServedCall implements CallContext, ObservableCall {
   }
 
   get timeLeftMs(): number {
-    return Math.max(0, this.#callerRemainingMs + (this.#alwaysGetsGrace ? this.#graceMs : 0));
+    return Math.max(0, this.#callerRemainingMs + this.#graceMs);
   }
 
   get #callerRemainingMs(): number {
@@ -267,27 +283,12 @@ export class ServedCall implements CallContext, ObservableCall {
   }
 
   /** Lets the handler continue for `graceMs` after its caller has stopped waiting. */
-  setGracePeriod(graceMs: number, when: 'always' | 'after-timeout'): void {
+  setGracePeriod(graceMs: number): void {
     this.#graceMs = graceMs;
-    this.#alwaysGetsGrace = when === 'always';
-    // Creating the controller subscribes to the caller's signal, so that we see whether the caller cancels or times
-    // out.
-    if (!this.#alwaysGetsGrace && this.#controller === null) this.#createController();
-  }
-
-  /**
-   * Called when the server closes. Cancels an `after-timeout` grace period: it only lets a retry collect the result
-   * from this server's memory, which is no longer possible.
-   */
-  onServerClose(): void {
-    if (this.#alwaysGetsGrace) return;
-    this.#graceMs = 0;
-    if (this.#cancelGrace !== null) this.abort(this.#timeoutError());
   }
 
   #onCallerGone(reason: unknown): void {
-    const hasTimedOut = this.hasExpired || this.#callerRemainingMs < Math.min(MAX_LAG_MS, this.#call.timeoutMs / 4);
-    if (this.#graceMs === 0 || !(this.#alwaysGetsGrace || hasTimedOut)) this.abort(reason);
+    if (this.#graceMs === 0) this.abort(reason);
     else this.#cancelGrace ??= after(this.#callsWithSignals.clock, this.#graceMs, () => this.abort(reason));
   }
 
@@ -358,6 +359,7 @@ export class ServedCall implements CallContext, ObservableCall {
   /** Ends the call with the code that the caller received, and notifies observing middleware, innermost first. */
   end(code: string, error: unknown): void {
     this.#isEnded = true;
+    this.releaseInput();
     if (this.#observers !== null)
       for (const ended of this.#observers.reverse()) callListeners(() => ended(code, error));
     if (this.#controller === null) return;

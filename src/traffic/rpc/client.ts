@@ -1,12 +1,13 @@
 import type { Clock } from '../../base/core/clock.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import type { LogOptions } from '../../base/core/report.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import type { ReadyOptions } from '../../io/requests/ready-options.ts';
 import type { Members } from '../members/member-source.ts';
 import type { RetryBudget } from '../resilience/retry-budget.ts';
 import { Attempts, type AnyBalancer } from './attempts.ts';
+import { checkMaxCalls } from './call-limit.ts';
 import { checkClientOptions } from './client-options.ts';
 import { preferredCodecs, type CallCodec } from './codecs.ts';
 import type { Methods, ServiceDefinition } from './contract.ts';
@@ -45,7 +46,7 @@ export interface RpcClientOptions extends LogOptions {
    * The maximum number of open calls, including idle streams. Further calls fail with the code `overloaded`. Clients on
    * one transport share the limit, and the last one to set it decides.
    *
-   * @defaultValue 4096
+   * @defaultValue no limit
    */
   readonly maxCalls?: number;
   /**
@@ -115,7 +116,7 @@ export class RpcClient implements AsyncDisposable {
     checkOptionKeys('rpcClient', options, OPTION_KEYS);
     const { middleware, timeoutMs, codecs, ...settings } = checkClientOptions(options, this);
     const { clock, balancer } = settings;
-    const maxCalls = options.maxCalls === undefined ? undefined : checkNumber('maxCalls', options.maxCalls, { min: 1 });
+    const maxCalls = options.maxCalls === undefined ? undefined : checkMaxCalls(options.maxCalls);
     this.#endpoint = Endpoint.of(transport, clock);
     this.#clock = clock;
     this.#addresses = new TransportAddresses(transport);
@@ -195,19 +196,15 @@ export class RpcClient implements AsyncDisposable {
  * Creates an RPC client. It finds the servers, picks one for each call, and retries on another server when that is
  * safe.
  *
- * Some values change on the way, with one warning for each kind. JSON writes `NaN`, `Infinity`, an invalid `Date`, and
- * `undefined` in an array as `null`, and an `Error` as its enumerable fields. MessagePack replaces a lone surrogate in
- * a string of over 50 characters. Except in an output that the server parses, a `Buffer` arrives as a `Uint8Array`.
- *
  * With `listen: null`, a transport's `id` is random by default. If two clients use the same id, the server's transport
  * reports `same-id`.
  *
  * One `RpcServer` and any number of `RpcClient`s can share a transport. A stream's sender pauses while 768 KiB are in
  * flight.
  *
- * JSON leaves out methods and calls `toJSON`, so a `Date` arrives as a string, with a warning if it is in a
- * `type<T>()`. An input that would not fit into the server's free heap fails with `too-large`, or `overloaded` if the
- * heap is only busy. For MessagePack, the code is `malformed`.
+ * Bytes in an input arrive as a `Uint8Array`, even if they were a `Buffer`. JSON leaves out methods and calls `toJSON`,
+ * so a `Date` in an input arrives as a string, and is refused in a `type<T>()`. An input that would not fit into the
+ * server's heap fails with `too-large`, or with `overloaded` if the heap is only busy.
  *
  * @throws InvalidOptionError
  */

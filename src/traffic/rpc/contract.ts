@@ -2,6 +2,7 @@
  * Service contracts: `defineService` and `method` describe an RPC service with schemas, against which inputs and
  * outputs are validated.
  */
+import type { Codec } from '../../base/core/codec.ts';
 import { shared } from '../../base/core/copies.ts';
 import { InvalidOptionError, type Outcome } from '../../base/core/errors.ts';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.ts';
@@ -31,7 +32,8 @@ export interface MethodOptions<Input extends AnySchema, Output extends AnySchema
   /** The schema of the input, which the server validates. @defaultValue none: the method takes no input */
   readonly input?: Input;
   /**
-   * The schema of the output. The service's `parseOutput` option decides whether the server or the client applies it.
+   * The schema of the output. The server parses each output and stream item with it, and sends only the result. An
+   * invalid output fails the call with `internal`.
    *
    * @defaultValue none: the method returns nothing
    */
@@ -68,40 +70,30 @@ export interface Method<
 /** The methods of a service, by name. */
 export type Methods = Readonly<Record<string, Method>>;
 
-/** Options of {@link defineService}. */
-export interface ServiceOptions {
-  /**
-   * Which side applies the output schemas. With `'server'`, the server parses each output and stream item once, and
-   * sends only the result, so whatever the schema removes or masks stays on the server. An invalid output fails the call
-   * with `internal`. Dates and buffers in outputs keep their types, and `undefined` arrives as `undefined`.
-   *
-   * @defaultValue `'client'`: the server sends what the handler returns
-   */
-  readonly parseOutput?: 'server' | 'client';
-  /**
-   * Makes the server validate each output and stream item, and send only the fields of its schema. An invalid output
-   * fails the call with `internal`. An input or output that is `undefined` arrives as `undefined`.
-   *
-   * If a schema transforms, `exact` may send the original values for the client to parse, and then warns once.
-   *
-   * The output schema may run several times for one value, so it must have no side effects. `type<T>()` removes no
-   * fields.
-   *
-   * @deprecated Use `parseOutput: 'server'`, which overrides this option.
-   * @defaultValue false: the server sends everything that a handler returns, and `undefined` arrives as `null` if the
-   *   schema accepts that
-   */
-  readonly exact?: boolean;
-}
-
 /** What servers implement and clients call. Made by {@link defineService}. */
-export interface ServiceDefinition<M extends Methods = Methods> extends ServiceOptions {
+export interface ServiceDefinition<M extends Methods = Methods> {
   readonly name: string;
   readonly methods: M;
   /**
    * The service's own codec, which takes precedence over the option `codecs`. A service from a `.proto` file has one.
    */
   readonly codec?: CallCodec;
+}
+
+/** A schema that first converts a value to a Protobuf message, and then applies the user's schema, if there is one. */
+export interface MessageSchema extends AnySchema {
+  readonly message: {
+    readonly hasUserSchema: boolean;
+    /** The codecs that write only the message's fields. */
+    readonly codecs: readonly Codec[];
+    /** The same schema for the output of a handler, which may have changed a value that was decoded before. */
+    readonly ofHandler: AnySchema;
+  };
+}
+
+/** The parts of a {@link MessageSchema}; `undefined` for any other schema. */
+export function messageOf(schema: AnySchema): MessageSchema['message'] | undefined {
+  return schema['~standard'].vendor === 'quorate' ? (schema as Partial<MessageSchema>).message : undefined;
 }
 
 /** The input type that the caller of a method passes. */
@@ -160,8 +152,8 @@ export function type<T>(): StandardSchema<T> {
 }
 
 /**
- * Describes a method of a service for {@link defineService}. The server validates the input. The service's
- * `parseOutput` says which side validates the output.
+ * Describes a method of a service for {@link defineService}. The server validates the input, and sends only the
+ * result of the output schema.
  *
  * @throws InvalidOptionError
  */
@@ -195,16 +187,7 @@ const METHOD_NAME = /^[a-zA-Z][a-zA-Z0-9_]{0,63}$/;
  * @param name - 1 to 64 letters, digits, dots, dashes and underscores
  * @throws InvalidOptionError
  */
-export function defineService<M extends Methods>(
-  name: string,
-  methods: M,
-  options: ServiceOptions = {},
-): ServiceDefinition<M> {
-  checkOptionKeys('defineService', options, 'parseOutput exact');
-  const { parseOutput } = options;
-  if (![undefined, 'server', 'client'].includes(parseOutput))
-    throw new InvalidOptionError('parseOutput', parseOutput, 'server or client');
-  const exact = checkBoolean('exact', options.exact ?? false);
+export function defineService<M extends Methods>(name: string, methods: M): ServiceDefinition<M> {
   if (typeof name !== 'string' || !SERVICE_NAME.test(name)) {
     const allowed = '1 to 64 letters, digits, dots, dashes and underscores, and begin with a letter';
     throw new InvalidOptionError('name', name, allowed);
@@ -217,7 +200,7 @@ export function defineService<M extends Methods>(
     }
     checkSchema(`methods.${key}.input`, (Object(definition) as Method).input);
   }
-  return Object.freeze({ name, methods, ...(exact && { exact }), ...(parseOutput && { parseOutput }) });
+  return Object.freeze({ name, methods });
 }
 
 /** Whether a method name is reserved. A method named `then` would make the service client look like a promise. */
@@ -259,35 +242,52 @@ export function andThen<T, R>(value: T | Promise<T>, next: (value: T) => R | Pro
 }
 
 /**
- * Validates each item of a stream. An invalid item has the outcome `unknown`, because earlier items have already been
- * handled. Once one of the `signals` has aborted, it yields no further item, whatever the protocol has buffered.
+ * Passes each item of a stream through `check`, which may return a promise.
+ * Once one of the `signals` has aborted, it yields no further item, whatever the protocol has buffered.
  */
 export async function* checkedItems(
   items: AsyncIterable<unknown>,
-  schema: AnySchema,
   side: Side,
   signals: readonly (AbortSignal | undefined)[],
+  check: (item: unknown) => unknown,
 ): AsyncGenerator<unknown, void, undefined> {
   try {
     for await (const item of items) {
       for (const signal of signals) if (signal?.aborted === true) throw signal.reason;
-      yield isUnchecked(schema) ? item : await checkValue(schema, item, side, 'unknown');
+      yield check(item);
     }
   } catch (error) {
     throw side === 'input' ? markIncomingError(error) : error;
   }
 }
 
+/** An invalid input can have an issue for each of its values, so an error lists only the first ones. */
+const MAX_ISSUES = 100;
+/** How many of these issues the message repeats. */
+const MAX_DESCRIBED_ISSUES = 10;
+/** Limits on one issue, whose message and path may quote the input. */
+const [MAX_MESSAGE_LENGTH, MAX_KEY_LENGTH, MAX_PATH_LENGTH] = [256, 64, 32];
+
+/** Describes the first issues of a value, in a text of bounded length. */
+export function summarizeIssues(issues: readonly SchemaIssue[]): string {
+  const more = issues.length - MAX_DESCRIBED_ISSUES;
+  return describeIssues(issues.slice(0, MAX_DESCRIBED_ISSUES).map(plainIssue)) + (more > 0 ? `; and ${more} more` : '');
+}
+
 function valueOf(result: SchemaResult<unknown>, side: Side, outcome: Outcome): unknown {
   if (result.issues === undefined) return result.value;
   const { issues } = result;
-  throw new RequestError(`invalid-${side}`, `the ${side} of the call is invalid: ${describeIssues(issues)}`, {
+  throw new RequestError(`invalid-${side}`, `the ${side} of the call is invalid: ${summarizeIssues(issues)}`, {
     outcome,
-    details: { issues: issues.map(plainIssue) },
+    details: { issues: issues.slice(0, MAX_ISSUES).map(plainIssue) },
   });
 }
 
-function plainIssue({ message, path = [] }: SchemaIssue): object {
-  const keys = path.map((part) => (typeof part === 'object' ? part.key : part));
-  return { message, path: keys.map((key) => (typeof key === 'symbol' ? String(key) : key)) };
+function plainIssue({ message, path = [] }: SchemaIssue): SchemaIssue {
+  const cut = (text: unknown, length: number): string => String(text).slice(0, length).toWellFormed();
+  const keys = path.slice(0, MAX_PATH_LENGTH).map((part) => (typeof part === 'object' ? part.key : part));
+  return {
+    message: cut(message, MAX_MESSAGE_LENGTH),
+    path: keys.map((key) => (typeof key === 'number' ? key : cut(key, MAX_KEY_LENGTH))),
+  };
 }

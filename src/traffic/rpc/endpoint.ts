@@ -11,12 +11,12 @@ import type { Transport } from '../../base/core/transport.ts';
 import { ChannelRequests, RequestError } from '../../io/requests/request.ts';
 import { replyDroppedEnvelope, type RequestContext } from '../../io/requests/serve.ts';
 import type { Deliver, ServedCall } from './call-context.ts';
+import type { CallLimit } from './call-limit.ts';
 import { notEncodable } from './errors.ts';
 import type { RpcServer } from './server.ts';
 import { Streams } from './streams/streams.ts';
 import { WaitingReplies, type UnsentReason } from './waiting-replies.ts';
-import { checkSurrogates } from './lone-surrogates.ts';
-import { parseHead } from './wire.ts';
+import { guardCalls } from './transport-guard.ts';
 
 /** The name of the transport channel that carries all RPC calls. */
 const CHANNEL = 'rpc';
@@ -37,6 +37,8 @@ export class Endpoint {
   readonly #closing = new AbortController();
   /** Aborts when the endpoint closes. */
   readonly closed = this.#closing.signal;
+  /** The limit on the open calls of the server. Set by `serve`. */
+  limit!: CallLimit;
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #clients = new Set<Client>();
@@ -47,16 +49,15 @@ export class Endpoint {
   private constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
     this.#clock = clock;
-    this.requests = new ChannelRequests(
-      transport.channel(CHANNEL),
-      {
-        clock,
-        handler: (body, context) => this.#answer(body, context),
-        onError: () => {}, // the RPC server has already reported the error and its cause
-      },
-      (body, from, message) => this.#recordOverload(body, from, message),
-    );
+    this.requests = new ChannelRequests(transport.channel(CHANNEL), {
+      clock,
+      handler: (body, context) => this.#answer(body, context),
+      onError: () => {}, // the RPC server has already reported the error and its cause
+    });
     this.requests.ownId = transport.id;
+    // The server counts single calls and streams itself, and a client has a limit only with `maxCalls`.
+    this.requests.limitServing(Infinity);
+    this.requests.limitPending(Infinity);
   }
 
   /** Returns the endpoint of a transport, and creates it on first use. @throws InvalidOptionError */
@@ -70,12 +71,14 @@ export class Endpoint {
    *
    * @throws QuorateError with code `already-served` if another open server listens on the transport
    */
-  serve(server: RpcServer): void {
+  serve(server: RpcServer, limit: CallLimit): void {
     if (this.#server !== null && !this.#server.isClosed) {
       const remedy = 'give all services to one server, or close the first one';
       throw new QuorateError('already-served', `another RPC server listens on this transport; ${remedy}`);
     }
     this.#server = server;
+    this.limit = limit;
+    guardCalls(this.#transport.channel(CHANNEL));
   }
 
   /** The server that listens on this transport. @throws RequestError with code `not-served` if there is no server */
@@ -124,7 +127,7 @@ export class Endpoint {
     const caller = call.caller as RequestContext;
     let reason: UnsentReason;
     try {
-      reason = this.requests.tryReply(caller, checkSurrogates(output));
+      reason = this.requests.tryReply(caller, output);
     } catch (cause) {
       throw notEncodable('the codec of the transport', cause);
     }
@@ -143,12 +146,6 @@ export class Endpoint {
   connected(): Set<NodeId> {
     const { peers } = this.#transport.status();
     return new Set(peers.filter(({ connected }) => connected).map(({ id }) => id));
-  }
-
-  #recordOverload(body: unknown, from: NodeId, message: string): void {
-    if (!Array.isArray(body) || typeof body[0] !== 'string') return;
-    const { path, metadata } = parseHead(body[0]);
-    this.#server?.recordRefusal(path, { from, metadata }, new RequestError('overloaded', message));
   }
 
   #answer(body: unknown, context: RequestContext): unknown {

@@ -9,6 +9,7 @@ import { hasBrand, isQuorateError, type Outcome, type QuorateError } from '../..
 import {
   afterUserCode,
   isCallResult,
+  isCommandRefusal,
   isDefiniteRefusal,
   isUsersOwn,
   markCallResult,
@@ -42,22 +43,17 @@ export function isCallError(error: unknown, code: string): boolean {
 
 /**
  * Whether a handler or middleware has only passed on the error of another part, such as a store. The server reports
- * such an error, and does not send its message, which may name internal addresses. The refusal of another handler or of
- * a state's command does not count, because its message was written for callers.
+ * such an error, and sends neither its message nor its details, which may name internal addresses or data.
+ * The refusal of a state's command
+ * does not count, because the application wrote its message for callers.
  */
 export function isDependencyError(error: unknown, hasBegun: boolean): boolean {
   if (!isQuorateError(error) || INCOMING in error) return false;
-  // A third-party gRPC server's ABORTED arrives as a `conflict` that is no refusal, and may quote its database.
-  if (isCallResult(error))
-    return (
-      !hasBrand(error, 'RequestError') ||
-      isRemoteFailure(error) ||
-      (error.code === 'conflict' && !isDefiniteRefusal(error))
-    );
+  if (isCallResult(error)) return !isCommandRefusal(error) || meaningOf(error).fault === 'server';
   if (isUsersOwn(error) || error instanceof RequestError || !Object.hasOwn(ERRORS, error.code)) return false;
   // Before the handler, limits, breakers and the server's own checks refuse calls on purpose.
   const { kind } = meaningOf(error);
-  return hasBegun || isOutage(error) || kind === 'outdated';
+  return hasBegun || isOutage(error) || kind === 'outdated' || kind === 'wrong-call';
 }
 
 /**
@@ -92,10 +88,19 @@ function errorOfHandler(error: QuorateError): QuorateError {
   if (OUTGOING in error) {
     const code = originalCodeOf(error);
     const options = { outcome: 'unknown', cause: error, details: { code }, retryAfterMs: retryAfterOf(error) } as const;
-    const message = code === error.code ? `a nested call failed (${code}): ${error.message}` : error.message;
-    return new RequestError('dependency-failed', message, options);
+    return new RequestError('dependency-failed', nestedFailure(code), options);
   }
   return hasBrand(error, 'RequestError') ? afterUserCode(error) : withUnknownOutcome(error);
+}
+
+const REMEDY = 'the option onError of rpcServer gets the reason';
+
+function nestedFailure(code: string): string {
+  return `a nested call failed (${code}); ${REMEDY}`;
+}
+
+function internalError(outcome: Outcome): RequestError {
+  return new RequestError('internal', `the call failed on the server; ${REMEDY}`, { outcome });
 }
 
 /** The code of the first error, through any number of services. */
@@ -111,28 +116,17 @@ function originalCodeOf(error: QuorateError): string {
  */
 export function errorForCaller(error: unknown, hasBegun: boolean): QuorateError {
   const converted = hasBegun && isQuorateError(error) ? errorOfHandler(error) : error;
-  const remedy = 'the option onError of rpcServer gets the reason';
-  if (!isQuorateError(converted) || converted.code === 'internal') {
-    const outcome = hasBegun ? 'unknown' : 'failed';
-    return new RequestError('internal', `the call failed on the server; ${remedy}`, { outcome });
-  }
+  if (!isQuorateError(converted) || converted.code === 'internal')
+    return internalError(hasBegun ? 'unknown' : 'failed');
   if (!isDependencyError(error, hasBegun)) return converted;
-  const { code, outcome, details } = converted as RequestError;
-  const message = `a nested call failed (${originalCodeOf(converted)}); ${remedy}`;
+  const { code, outcome } = converted;
+  const originalCode = originalCodeOf(converted);
+  const details = code === 'dependency-failed' || isCallError(error, code) ? { code: originalCode } : undefined;
   const options = { outcome, cause: error, details, retryAfterMs: retryAfterOf(converted) };
   return markRefusal(
-    new RequestError(code, message, options),
+    new RequestError(code, nestedFailure(originalCode), options),
     hasBrand(converted, 'RequestError') && refusalField(converted).refused,
   );
-}
-
-/**
- * The outcome that a gRPC response states. Compatibility: the clients of 1.0.0 take any `unknown` for a
- * failure of the server. So this library's clients get a passed-on refusal as `failed`, as they do over a transport,
- * and newer ones correct it by the field `refused`.
- */
-export function statedOutcome(error: QuorateError, isOwnClient: boolean): Outcome {
-  return isOwnClient && isDefiniteRefusal(error) && meaningOf(error).fault !== 'server' ? 'failed' : error.outcome;
 }
 
 /** The error that logs, metrics and spans record for a cancelled call. */
@@ -140,24 +134,18 @@ export function cancelledError(): RequestError {
   return new RequestError('cancelled', 'the caller cancelled the call', { outcome: 'unknown' });
 }
 
-/** The error for an output that cannot be encoded. The call has still taken effect. */
+/**
+ * The error for an output that cannot be encoded. The call has still taken effect. The message may quote data, so only
+ * `onError` gets it.
+ */
 export function notEncodable(codecName: string, cause: unknown): RequestError {
   const message = `the handler returned a value that ${codecName} cannot hold: ${reasonOf(cause)}`;
   return new RequestError('internal', message, { outcome: 'unknown', cause });
 }
 
-/**
- * Returns an error that is safe to send to a client: a library error unchanged, and any other as a generic `internal`.
- */
+/** Returns an error that is safe to send to a client. An `internal` or foreign error gets a fixed message. */
 export function toPublicError(error: unknown): QuorateError {
-  if (isQuorateError(error)) return error;
-  return new RequestError('internal', 'the server could not answer', { outcome: 'unknown' });
-}
-
-/** The error for a call that exceeds `maxCalls`. */
-export function tooManyCallsError(maxCalls: number): QuorateError {
-  return new RequestError(
-    'overloaded',
-    `the server has ${maxCalls} open calls; try again later, or raise its maxCalls`,
-  );
+  if (!isQuorateError(error))
+    return new RequestError('internal', 'the server could not answer', { outcome: 'unknown' });
+  return error.code === 'internal' ? internalError(error.outcome) : error;
 }

@@ -1,9 +1,9 @@
 /**
  * Lets RPC calls distinguish `undefined` from `null`, although codecs encode both as `null`.
  *
- * For a service with `exact: true`, the server sends `undefined` in a wrapper object. It does so only if the client
- * announces support in the call's metadata; other clients get `null`. With `parseOutput: 'server'`, a wrapper also
- * marks an output that the server has already parsed with its schema, so that the client does not parse it again.
+ * The server sends `undefined` in a wrapper object. It does so only if the client announces support in the call's
+ * metadata; other clients get `null`. A wrapper also marks an output that the server has already parsed with its
+ * schema, so that the client does not parse it again.
  */
 import type { Call } from './middleware.ts';
 
@@ -18,11 +18,15 @@ function announcement({ service, method }: Call, hasInput: boolean): string {
   return `${service}/${method}${hasInput ? '' : ';no-input'}`;
 }
 
-/** Tells the server that this client reads wrappers, and whether the input is `undefined`. */
+/** Tells the server that this client reads wrappers and parsed outputs, and whether the input is `undefined`. */
 export function announceWrapperSupport(call: Call, input: unknown): void {
-  call.metadata[EXACT_MARKER_KEY] = announcement(call, input !== undefined);
-  // A gateway may have copied this key from its own caller's metadata, where it described a different client.
-  if (PARSED_KEY in call.metadata) Reflect.deleteProperty(call.metadata, PARSED_KEY);
+  const value = (call.metadata[PARSED_KEY] = announcement(call, true));
+  call.metadata[EXACT_MARKER_KEY] = input === undefined ? announcement(call, false) : value;
+}
+
+/** Whether a metadata entry belongs to that announcement. */
+export function isAnnouncement(name: string): boolean {
+  return name === EXACT_MARKER_KEY || name === PARSED_KEY;
 }
 
 /** Whether the client has announced that its input is `undefined`. */
@@ -38,17 +42,12 @@ export function acceptsWrappers(call: Call): boolean {
 /** The metadata key with which a client asks for parsed outputs. */
 export const PARSED_KEY = 'quorate-parsed';
 
-/** Tells the server that this client reads the results of {@link wrapParsed}. */
-export function announceParsedSupport(call: Call): void {
-  call.metadata[PARSED_KEY] = announcement(call, true);
-}
-
 /** Whether the client has announced that it reads the results of {@link wrapParsed}. */
 export function acceptsParsed(call: Call): boolean {
   return call.metadata[PARSED_KEY] === announcement(call, true);
 }
 
-/** Restores the announcements of a client that reads parsed outputs, in case a gateway has dropped them. */
+/** Restores the announcements of a client that reads parsed outputs, which over HTTP are not headers. */
 export function restoreAnnouncements(call: Call): void {
   call.metadata[EXACT_MARKER_KEY] ??= announcement(call, true);
   call.metadata[PARSED_KEY] ??= announcement(call, true);

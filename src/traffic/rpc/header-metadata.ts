@@ -1,6 +1,6 @@
 /** Converts between RPC metadata and HTTP headers, for gRPC, Connect and plain HTTP. */
-import { reasonOf } from '../../base/core/reason.ts';
-import { warnOnce } from '../../base/core/report.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
 import { notEncodable } from './errors.ts';
 import { formatMetadata, warnOfDropped, type Metadata } from './metadata.ts';
 
@@ -28,11 +28,16 @@ function padBase64(base64: string): string {
 }
 
 /** Adds metadata to header fields. @throws InvalidOptionError */
-export function withMetadata(fields: Record<string, unknown>, metadata: Readonly<Metadata>): Record<string, string> {
+export function withMetadata(
+  fields: Record<string, unknown>,
+  metadata: Readonly<Metadata>,
+  warnOnce: WarnOnce,
+): Record<string, string> {
   formatMetadata(metadata); // called only to validate
   for (const name in metadata) {
     if (RESERVED_HEADERS.test(name)) {
-      if (name.startsWith('grpc-')) warnOfDropped(name, 'gRPC reserves names that begin with grpc-; rename it');
+      if (name.startsWith('grpc-'))
+        warnOfDropped(warnOnce, name, 'gRPC reserves names that begin with grpc-; rename it');
       continue;
     }
     const value = String(metadata[name]).trim(); // HTTP/2 drops a header with leading or trailing whitespace
@@ -47,34 +52,28 @@ export function withMetadata(fields: Record<string, unknown>, metadata: Readonly
  *
  * @throws RequestError with code `internal`, although the call has taken effect
  */
-export function checkedFields(fields: Record<string, unknown>, metadata: Metadata): Record<string, string> {
+export function checkedFields(
+  fields: Record<string, unknown>,
+  metadata: Metadata,
+  warnOnce: WarnOnce,
+): Record<string, string> {
   try {
-    return withMetadata(fields, metadata);
+    return withMetadata(fields, metadata, warnOnce);
   } catch (cause) {
     throw notEncodable('metadata', cause);
   }
 }
 
-/** Returns the metadata, or warns and returns an empty object if it is invalid, so that the response can still be sent. */
+/** Returns the metadata, or none if it is invalid, so that the error for that mistake can still be sent. */
 export function validOrEmpty(metadata: Metadata): Metadata {
-  try {
-    formatMetadata(metadata);
-    return metadata;
-  } catch (error) {
-    warnOnce(
-      'response metadata',
-      'not-encodable',
-      () => `a response was sent without its metadata: ${reasonOf(error)}`,
-    );
-    return {};
-  }
+  return tryOrUndefined(() => formatMetadata(metadata)) === undefined ? {} : metadata;
 }
 
 /** Headers as name-value pairs. A name may repeat. */
 export type HeaderList = [name: string, value: string][];
 
 /** Converts metadata to headers. @throws RequestError with code `internal` for metadata that is not valid */
-export function headerListOf(metadata: Metadata, prefix = ''): HeaderList {
-  const fields = Object.entries(checkedFields({}, metadata));
+export function headerListOf(metadata: Metadata, warnOnce: WarnOnce, prefix = ''): HeaderList {
+  const fields = Object.entries(checkedFields({}, metadata, warnOnce));
   return fields.flatMap(([name, values]): HeaderList => [values].flat().map((value) => [prefix + name, value]));
 }

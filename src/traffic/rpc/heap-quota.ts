@@ -8,6 +8,15 @@ const MIB = 1024 ** 2;
 /** The estimated memory of an empty object or array. */
 export const OBJECT_BYTES = 64;
 
+/** The estimated memory of a `Uint8Array`, without its bytes. */
+export const BYTE_ARRAY_BYTES = 3 * OBJECT_BYTES;
+
+/** The memory of a property whose name is new at its position, for which the engine creates a hidden class. */
+export const NEW_SHAPE_BYTES = 160;
+
+/** The memory of an object's first name that is a number, for which the engine creates a sparse array. */
+export const ELEMENTS_BYTES = 320;
+
 /** A message may always use this much, so that a busy heap refuses no ordinary call. */
 const MIN_AVAILABLE_BYTES = 8 * MIB;
 

@@ -1,7 +1,7 @@
 import { crc32 } from '../../base/core/crc32.ts';
 import { TimeoutError, type QuorateError } from '../../base/core/errors.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { redirectWarnings, type Report } from '../../base/core/report.ts';
+import type { Report } from '../../base/core/report.ts';
 import { Interruptible } from '../../base/waiting/index.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import { SMALL_BYTES } from './budget.ts';
@@ -10,7 +10,6 @@ import { encodeMessage, type MethodCodecs } from './codecs.ts';
 import { streamsOutput, type StreamKind } from './contract.ts';
 import { notEncodable } from './errors.ts';
 import { decodeInput } from './input-decoding.ts';
-import { isPlainJson } from './json.ts';
 import { buffersFullError, InputQuota, type MessageMemory } from './memory.ts';
 import type { MessageReader } from './message-reader.ts';
 import { warnOfDropped, type AnswerMetadata, type Metadata } from './metadata.ts';
@@ -113,10 +112,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       else if (this.#resources.memory.sending.isBacklogged(this)) await this.reserveMemory(0);
       this.quota.release();
       if (this.isEnded) return;
-      const input =
-        this.#message === null
-          ? server.routes.get(this.path)?.noInput
-          : this.#withWarnings(() => decodeInput(this.codecs.input, this.#message));
+      const input = this.#message === null ? undefined : decodeInput(this.codecs.input, this.#message);
       this.#message = null;
       this.timeoutMs = this.deadline - server.clock.now();
       if (this.isTooLate()) return this.expire();
@@ -127,23 +123,18 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       this.refuse(error);
     }
     this.#releaseUnused();
-    if (this.sentHeaders !== undefined && this.endedWith === undefined) this.warnOfLateHeaders(this.sentHeaders);
+    if (this.sentHeaders !== undefined && this.endedWith === undefined) this.#warnOfLateHeaders(this.sentHeaders);
   }
 
-  /** Sends the warnings of codecs and metadata to the server's log. */
-  #withWarnings<Result>(call: () => Result): Result {
-    return redirectWarnings(this.server.warnOnce, call);
-  }
-
-  protected warnOfLateHeaders(sent: Metadata): void {
+  #warnOfLateHeaders(sent: Metadata): void {
     const late = Object.entries(this.answerMetadata.headers).find(([name, value]) => sent[name] !== value);
     if (late !== undefined)
-      this.#withWarnings(() => warnOfDropped(late[0], 'the headers were sent before; set it earlier, or use trailers'));
+      warnOfDropped(this.server.warnOnce, late[0], 'the headers were sent before; set it earlier, or use trailers');
   }
 
   setCookie(cookie: string): void {
     if (this.sentHeaders === undefined) (this.cookies ??= []).push(cookie.trim());
-    else this.#withWarnings(() => warnOfDropped('set-cookie', 'the headers were sent before; set it earlier'));
+    else warnOfDropped(this.server.warnOnce, 'set-cookie', 'the headers were sent before; set it earlier');
   }
 
   /** Whether the deadline has passed, so that the handler must not start. */
@@ -192,7 +183,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     if (this.isEnded) return;
     this.isEnded = true;
     if (!this.#isDispatched) this.server.recordRefusal(this.path, this, error);
-    this.#withWarnings(() => this.sendError(error));
+    this.sendError(error);
   }
 
   protected abort(reason: QuorateError, abortReason: unknown): void {
@@ -216,7 +207,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     try {
       for (let bytes; (bytes = await this.input!.next()) !== undefined;) {
         this.quota.release();
-        yield this.#withWarnings(this.decodeItem.bind(this, bytes));
+        yield this.decodeItem(bytes);
       }
     } finally {
       this.stopReading();
@@ -234,7 +225,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
 
   sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: (error: unknown) => void): Promise<void> {
     const send = async (item: unknown): Promise<void> => {
-      await this.sending.wait(() => this.#withWarnings(() => this.#sendItem(item)));
+      await this.sending.wait(() => this.#sendItem(item));
       this.sent++;
     };
     return sendEach(items, this.sending, send, report);
@@ -247,7 +238,6 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   #sendItem(item: unknown, hasWaited = false): Promise<void> {
     const { sending } = this.#resources.memory;
     const bytes = this.encode(item);
-    if (isPlainJson(this.codecs.output)) this.server.checkJsonOutput(this.path, item);
     this.sendHeaders();
     if (!hasWaited && bytes.length <= SMALL_BYTES) return this.writeSmall(bytes);
     const waiting = hasWaited ? undefined : sending.reserve(this, bytes.length);
@@ -279,7 +269,6 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
     if (this.endedWith !== undefined) throw context.abandonedError();
     if (streamsOutput(this.kind)) return this.#respond(undefined);
     const bytes = this.encode(output);
-    if (isPlainJson(this.codecs.output)) this.server.checkJsonOutput(this.path, output);
     if (bytes.length <= SMALL_BYTES || this.#resources.memory.sending.mayExceed(this)) return this.#respond(bytes);
     return this.#respondLater(output, bytes.length, crc32(bytes));
   };
@@ -298,8 +287,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   async #respondLater(output: unknown, size: number, checksum: number): Promise<void> {
     await this.sending.wait(() => this.#resources.memory.sending.untilMayExceed(this, size));
     if (this.endedWith !== undefined) throw this.endedWith;
-    const bytes = this.#withWarnings(() => this.encode(output));
-    if (crc32(bytes) === checksum) return this.#withWarnings(() => this.#respond(bytes));
+    const bytes = this.encode(output);
+    if (crc32(bytes) === checksum) return this.#respond(bytes);
     throw withUnknownOutcome(buffersFullError(`an answer of ${size} bytes changed while it waited, and was dropped`));
   }
 

@@ -1,18 +1,17 @@
 /** Decodes the inputs of a server, and refuses those whose values would not fit into the heap. */
-import { messagePackCodec } from '../../base/codec/messagepack.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { SMALL_BYTES } from './budget.ts';
-import { decodeValue } from './codecs.ts';
-import { availableHeapBytes, HeapQuota, OBJECT_BYTES } from './heap-quota.ts';
+import { decodeValue, messagePack } from './codecs.ts';
+import { availableHeapBytes, ELEMENTS_BYTES, HeapQuota, NEW_SHAPE_BYTES, OBJECT_BYTES } from './heap-quota.ts';
 import { isPlainJson } from './json.ts';
-import { messagePack } from './lone-surrogates.ts';
-
-/** MessagePack's default limit on the number of values. */
-const MAX_VALUES = 1 << 20;
+import { scanMessagePack } from './messagepack-memory.ts';
 
 /** No JSON needs more memory than this for each of its bytes. */
 const MAX_JSON_GROWTH = 64;
+
+/** ProtoJSON copies the parsed values before it counts the memory of their message. */
+const PROTO_JSON_COPIES = 3;
 
 /**
  * Like `decodeValue`, for untrusted input. Protobuf counts its own memory while it decodes.
@@ -22,8 +21,8 @@ const MAX_JSON_GROWTH = 64;
 export function decodeInput(codec: Codec, input: unknown): unknown {
   if (!isBytes(input) || input.length <= SMALL_BYTES) return decodeValue(codec, input);
   checkJsonFits(codec, input);
-  const maxValues = codec === messagePack ? Math.ceil(availableHeapBytes() / OBJECT_BYTES) : Infinity;
-  return decodeValue(maxValues < MAX_VALUES ? messagePackCodec({ maxValues }) : codec, input);
+  if (codec === messagePack) new HeapQuota().spend(scanMessagePack(input).memoryBytes);
+  return decodeValue(codec, input);
 }
 
 /**
@@ -33,16 +32,12 @@ export function decodeInput(codec: Codec, input: unknown): unknown {
  */
 export function checkJsonFits(codec: Codec, bytes: Uint8Array): void {
   if (bytes.length <= SMALL_BYTES || !(isPlainJson(codec) || 'fromJson' in codec)) return;
-  if (bytes.length * MAX_JSON_GROWTH > availableHeapBytes()) new HeapQuota().spend(estimateJsonMemory(bytes));
+  const copies = isPlainJson(codec) ? 1 : PROTO_JSON_COPIES;
+  if (copies * bytes.length * MAX_JSON_GROWTH > availableHeapBytes())
+    new HeapQuota().spend(copies * estimateJsonMemory(bytes));
 }
 
 const [QUOTE, COMMA, COLON, BRACKET, BACKSLASH, BRACE] = [0x22, 0x2c, 0x3a, 0x5b, 0x5c, 0x7b];
-
-/** The memory of a property whose name is new at its position, for which the engine creates a hidden class. */
-const NEW_SHAPE_BYTES = 160;
-
-/** The memory of an object's first name that is a number, for which the engine creates a sparse array. */
-const ELEMENTS_BYTES = 320;
 
 function estimateJsonMemory(bytes: Uint8Array): number {
   const seenShapes = new Int32Array(4096);

@@ -1,5 +1,6 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { warnOnce } from '../../base/core/report.ts';
+import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { reasonOf } from '../../base/core/reason.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
 import { parseTraceparent, validTracestate } from './trace-context.ts';
 
 /**
@@ -80,6 +81,20 @@ export function checkEntry(name: string, value: string): void {
   throw new InvalidOptionError(`metadata.${name}`, description, allowed);
 }
 
+/** Returns the error that replaces a call's own `error` if the handler has also set invalid response metadata. */
+export function checkAnswerMetadata(
+  metadata: AnswerMetadata | undefined,
+  error: QuorateError,
+): QuorateError | undefined {
+  try {
+    if (metadata !== undefined) [metadata.headers, metadata.trailers].forEach(formatMetadata);
+    return undefined;
+  } catch (cause) {
+    const message = `the response with the error ${error.code} has invalid metadata: ${reasonOf(cause)}`;
+    return new QuorateError('internal', message, { outcome: error.outcome, cause: error });
+  }
+}
+
 /** Parses untrusted metadata, skipping lines that are not `name:value`. */
 export function parseMetadata(text: string): Metadata {
   const metadata: Metadata = {};
@@ -94,12 +109,12 @@ export function parseMetadata(text: string): Metadata {
  * Copies trace and `global-` metadata to a nested call, without overwriting. Values that are valid in HTTP headers but
  * not in metadata are skipped, or every nested call would fail.
  */
-export function propagateMetadata(from: Readonly<Metadata>, to: Metadata): void {
+export function propagateMetadata(from: Readonly<Metadata>, to: Metadata, warnOnce: WarnOnce): void {
   for (const name in from) {
     if (!name.startsWith('global-') || !NAME.test(name)) continue;
     const value = String(from[name]).replaceAll('\t', ' ');
     if (VALUE.test(value)) to[name] ??= value;
-    else warnOfDropped(name, 'its value is not printable ASCII; encode it, for instance as base64');
+    else warnOfDropped(warnOnce, name, 'its value is not printable ASCII; encode it, for instance as base64');
   }
   const { traceparent } = from;
   if (to.traceparent !== undefined || parseTraceparent(traceparent) === null || !VALUE.test(traceparent!)) return;
@@ -109,6 +124,6 @@ export function propagateMetadata(from: Readonly<Metadata>, to: Metadata): void 
 }
 
 /** Warns that a metadata entry was dropped, once per reason. */
-export function warnOfDropped(name: string, reason: string): void {
+export function warnOfDropped(warnOnce: WarnOnce, name: string, reason: string): void {
   warnOnce(reason, 'not-encodable', () => `the metadata ${name.slice(0, 80)} was not sent, since ${reason}`);
 }

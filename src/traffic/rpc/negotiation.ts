@@ -12,12 +12,6 @@ const REFUSED_MS = 60_000;
 /** The maximum number of cached rejections. The oldest are evicted, at the cost of one extra request each. */
 const MAX_REFUSALS = 10_000;
 
-/**
- * The error codes that mean an unsupported codec. `unknown-method` is included, because a server without codec support
- * reads the codec's name as part of the method name.
- */
-const UNSUPPORTED_CODEC_CODES: readonly string[] = ['unsupported-type', 'unknown-method'];
-
 /** A codec for one method. */
 export interface NegotiatedCodec extends MethodCodecs {
   readonly type: string;
@@ -68,8 +62,7 @@ export class Negotiation {
    * {@link REFUSED_MS}.
    */
   isRefusal(error: unknown, server: string, { service, method }: Call, { type }: NegotiatedCodec): boolean {
-    if (!isQuorateError(error) || error.outcome !== 'failed' || !UNSUPPORTED_CODEC_CODES.includes(error.code))
-      return false;
+    if (!isQuorateError(error, 'unsupported-type') || error.outcome !== 'failed') return false;
     this.#rejectedUntil.set(keyOf(server, service, method, type), this.#clock.now() + REFUSED_MS);
     evictOldest(this.#rejectedUntil, MAX_REFUSALS);
     return true;

@@ -1,9 +1,9 @@
 import type { Codec } from '../../base/core/codec.ts';
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.ts';
-import type { WarningOwner } from '../../base/core/report.ts';
+import type { WarnOnce } from '../../base/core/report.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import { isBareType, type Method, type StreamKind } from './contract.ts';
-import { isPlainJson, warnOfConversion } from './json.ts';
+import { isPlainJson, checkUnconverted } from './json.ts';
 import { copyMetadata, propagateMetadata, type Metadata } from './metadata.ts';
 import type { Call } from './middleware.ts';
 import type { CallHead } from './wire.ts';
@@ -55,6 +55,7 @@ export interface CalledMethod {
   readonly name: string;
   readonly head: CallHead;
   readonly method: Method;
+  readonly warnOnce: WarnOnce;
 }
 
 /** The consumer of a server's response stream. */
@@ -94,7 +95,11 @@ export class OutgoingCall implements Call {
    * @throws the signal's reason if the signal has already aborted
    * @throws InvalidOptionError if an option is invalid
    */
-  constructor({ service, name, head, method }: CalledMethod, defaultMs: number, options: CallOptions = NO_OPTIONS) {
+  constructor(
+    { service, name, head, method, warnOnce }: CalledMethod,
+    defaultMs: number,
+    options: CallOptions = NO_OPTIONS,
+  ) {
     const { within, metadata, key } = options;
     this.stream = method.stream;
     const ownMs = options.timeoutMs ?? method.timeoutMs ?? (method.stream === 'none' ? defaultMs : Infinity);
@@ -108,7 +113,7 @@ export class OutgoingCall implements Call {
     this.onMetadata = options.onMetadata;
     this.idempotent = method.idempotent;
     this.isInputUnchecked = isBareType(method.input);
-    if (within?.metadata !== undefined) propagateMetadata(within.metadata, this.metadata);
+    if (within?.metadata !== undefined) propagateMetadata(within.metadata, this.metadata, warnOnce);
     if (this.timeoutMs > 0) return;
     if (Number.isNaN(this.timeoutMs))
       throw new InvalidOptionError('timeoutMs', ownMs, 'a number of milliseconds, or Infinity for no limit');
@@ -116,8 +121,7 @@ export class OutgoingCall implements Call {
   }
 }
 
-/** Warns if an input that was encoded as JSON has changed its type. */
-export function checkJsonInput(call: OutgoingCall, codec: Codec, input: unknown, owner: WarningOwner): void {
-  if (call.isInputUnchecked && isPlainJson(codec))
-    warnOfConversion(input, () => `the input of ${call.service}/${call.method}`, owner);
+/** Refuses an input whose type JSON changes, unless a schema restores it. @throws NotEncodableError */
+export function checkJsonInput(call: OutgoingCall, codec: Codec, input: unknown): void {
+  if (call.isInputUnchecked && isPlainJson(codec)) checkUnconverted(input);
 }

@@ -1,30 +1,57 @@
 /**
- * The server side of the service option `parseOutput: 'server'`: the server applies the output schema, and sends only
- * the result. The client must not apply the schema again, or transforms would run twice. So the result is sent in a
- * wrapper object (see `exact-wire.ts`) for clients that announce support for it. Other clients get the result only if
- * they do not parse outputs, or if parsing it again is harmless.
+ * The server applies a method's output schema, and sends only the result. The client must not apply the schema again,
+ * or transforms would run twice. So the result is sent in a wrapper object (see `exact-wire.ts`) for clients that
+ * announce support for it. Other clients, such as those that use Protobuf, get the result only if they do not parse
+ * outputs, or if parsing it again is harmless.
  */
 import { mapInstances, packTypes } from '../../base/codec/value-types.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { isDate } from '../../base/core/date.ts';
+import { isPlain } from '../../base/core/is-plain.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import type { ServedCall } from './call-context.ts';
-import { decodeValue, encodeValue } from './codecs.ts';
-import { isEqual, valueOf } from './compat-exact.ts';
-import { andThen, isUnchecked, NO_OUTPUT, validate, type AnySchema } from './contract.ts';
+import { decodeValue, encodeValue, messagePack } from './codecs.ts';
+import { andThen, isUnchecked, messageOf, NO_OUTPUT, summarizeIssues, validate, type AnySchema } from './contract.ts';
 import { notEncodable } from './errors.ts';
 import { wrapOutput, PARSED_KEY, wrapParsed, acceptsWrappers, acceptsParsed } from './exact-wire.ts';
 import { isPlainJson } from './json.ts';
-import { messagePack } from './lone-surrogates.ts';
 
-/** Parses a handler's output. May return a promise. @throws TypeError, which callers see as `internal` */
-export function parseOutput(schema: AnySchema, output: unknown): unknown {
-  return schema === NO_OUTPUT ? undefined : andThen(validate(schema, output), valueOf);
+/** How a server treats each output or stream item of a method. Both steps may return a promise. */
+export interface OutputSteps {
+  /**
+   * Applies the schema, if there is one. Middleware sees the result.
+   *
+   * @throws TypeError, which callers see as `internal`: the issues may quote private data
+   */
+  readonly parse: ((output: unknown) => unknown) | undefined;
+  /** Converts that result to the form that its caller reads. @throws RequestError */
+  readonly format: (parsed: unknown, call: ServedCall) => unknown;
 }
 
-/** Converts a parsed output to the form that its caller reads. May return a promise. @throws RequestError */
-export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCall): unknown {
+/** Returns the steps for a method's output schema. */
+export function outputStepsOf(schema: AnySchema): OutputSteps {
+  const message = messageOf(schema);
+  const applied = message?.ofHandler ?? schema;
+  const parse = (output: unknown): unknown =>
+    andThen(validate(applied, output), (result) => {
+      if (result.issues === undefined) return result.value;
+      throw new TypeError(`the handler's output does not match its schema: ${summarizeIssues(result.issues)}`);
+    });
+  if (message?.hasUserSchema === false) {
+    // Protobuf and ProtoJSON write only the message's fields, so only other codecs need the schema.
+    const isWrittenAsMessage = ({ outputCodec }: ServedCall): boolean => message.codecs.includes(outputCodec!);
+    return { parse: undefined, format: (output, call) => (isWrittenAsMessage(call) ? output : parse(output)) };
+  }
+  if (schema === NO_OUTPUT) return { parse: undefined, format: (_, call) => wrapOutput(undefined, call) };
+  return {
+    parse: isUnchecked(schema) ? undefined : parse,
+    format: (parsed, call) => formatParsed(applied, parsed, call),
+  };
+}
+
+function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCall): unknown {
+  if (typeof parsed !== 'object' && isUnchecked(schema)) return wrapOutput(parsed, call);
   const codec = call.outputCodec ?? messagePack;
   const isJson = isPlainJson(codec);
   const isSchemaless = isJson || codec === messagePack;
@@ -47,7 +74,7 @@ export function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCal
     ([check]) => {
       const isSafe = check.status === 'fulfilled' && check.value; // a transform may throw on its own result
       if (isSafe || (!acceptsWrappers(call) && call.tryLabelAsParsed())) return wrapOutput(sent, call);
-      const remedy = `give its contract parseOutput: 'server', or send ${PARSED_KEY}: plain if it does not parse outputs`;
+      const remedy = `move the transform to the caller, or send ${PARSED_KEY}: plain if the client does not parse outputs`;
       throw new RequestError('invalid-output', `the client would transform the output a second time; ${remedy}`, {
         outcome: 'unknown',
       });
@@ -64,6 +91,20 @@ async function isSafeToParseAgain(schema: AnySchema, sent: unknown, parsed: unkn
   if (again.issues === undefined) return isEqual(again.value, parsed) || isEqual(again.value, sent);
   // Protobuf fills in missing fields and converts types, which can make the value a valid input again.
   return codec === undefined || isSafeToParseAgain(schema, decodeValue(codec, encodeValue(codec, sent)), parsed);
+}
+
+/** Deep equality for plain data, dates and bytes. Other instances are compared by identity, since they may have private state. */
+function isEqual(a: unknown, b: unknown): boolean {
+  if (Object.is(a, b)) return true;
+  if (isDate(a) && isDate(b)) return Number(a) === Number(b);
+  if (isBytes(a) && isBytes(b)) return a.length === b.length && a.every((byte, index) => byte === b[index]);
+  if (!isContainer(a) || !isContainer(b) || Array.isArray(a) !== Array.isArray(b)) return false;
+  const keys = Object.keys(a);
+  return keys.length === Object.keys(b).length && keys.every((key) => key in b && isEqual(a[key], b[key]));
+}
+
+function isContainer(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && (Array.isArray(value) || isPlain(value));
 }
 
 /**

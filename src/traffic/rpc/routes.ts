@@ -3,8 +3,9 @@
  * middleware.
  */
 import { isInstance } from '../../base/core/copies.ts';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { InvalidOptionError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
 import { checkOptions } from '../../base/core/options.ts';
+import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { onAbort } from '../../base/waiting/index.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
 import { RequestError } from '../../io/requests/request.ts';
@@ -14,10 +15,12 @@ import {
   andThen,
   checkedItems,
   checkValue,
-  isBareType,
   isUnchecked,
+  messageOf,
   NO_INPUT,
+  NO_OUTPUT,
   streamsOutput,
+  type AnySchema,
   type CheckedInputOf,
   type Method,
   type Methods,
@@ -25,11 +28,10 @@ import {
   type ServiceDefinition,
   type StreamKind,
 } from './contract.ts';
-import { exactOutput } from './compat-exact.ts';
 import { wrapOutput, hasNoInput } from './exact-wire.ts';
 import { exactJson, json } from './json.ts';
 import { compose, type Handler, type Middleware } from './middleware.ts';
-import { formatParsed, parseOutput } from './parsed-output.ts';
+import { outputStepsOf } from './parsed-output.ts';
 import { isAnyIterable, mapItems } from './streams/send-each.ts';
 
 /**
@@ -78,13 +80,8 @@ export interface Route {
   readonly method: string;
   readonly stream: StreamKind;
   readonly takesInput: boolean;
-  /** Whether callers get the handler's type of output, although nothing restores the parts that JSON converts. */
-  readonly isOutputUnchecked: boolean;
-  /**
-   * The input that the handler gets for a request without a body: `undefined` if the service has `exact: true` or
-   * `parseOutput: 'server'`, and otherwise `null`.
-   */
-  readonly noInput: null | undefined;
+  /** Whether the user's schema validates the input, and so may copy it or list an issue for each of its values. */
+  readonly hasInputSchema: boolean;
   /** The handler, wrapped in all middleware. */
   readonly handler: Handler<CallContext>;
   /** The method's codecs, by content type. */
@@ -103,11 +100,7 @@ export function buildRoutes(
       const path = `${service.name}/${name}`;
       if (routes.has(path)) throw new InvalidOptionError('services', path, 'listed only once');
       const bound = handlers[name]!.bind(handlers) as Handler<CallContext>;
-      const steps = buildOutputSteps(service, method, path);
-      const handler = steps
-        ? withOutputSteps(steps, method, bound, middleware)
-        : compose(middleware, withValidation(method, bound));
-      const noInput = steps ? undefined : null;
+      const handler = withOutputSteps(method, bound, middleware);
       const methodCodecs = codecsOf([...ownCodecsOf(service), ...codecs], service.name, name);
       const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
       routes.set(path, {
@@ -115,8 +108,7 @@ export function buildRoutes(
         method: name,
         stream,
         takesInput,
-        isOutputUnchecked: isBareType(method.output) && service.parseOutput !== 'server',
-        noInput,
+        hasInputSchema: messageOf(method.input)?.hasUserSchema ?? !isUnchecked(method.input),
         handler,
         codecs: methodCodecs,
       });
@@ -155,61 +147,35 @@ function codecsOf(codecs: readonly CallCodec[], service: string, method: string)
   return byType;
 }
 
-/** How a server that validates outputs treats each output or stream item. Both steps may return a promise. */
-interface OutputSteps {
-  /** Called before any middleware. */
-  readonly begin?: (call: ServedCall) => void;
-  /** Applies the schema. Middleware sees the result. */
-  readonly check: (output: unknown, call: ServedCall) => unknown;
-  /** Converts that result for the wire. */
-  readonly format: (output: unknown, call: ServedCall) => unknown;
-}
-
-function buildOutputSteps(
-  service: ServiceDefinition,
-  { output: schema }: Method,
-  path: string,
-): OutputSteps | undefined {
-  if (service.parseOutput === 'server') {
-    const check = (output: unknown): unknown => parseOutput(schema, output);
-    return {
-      begin: (call) => void (call.parseOutput = isUnchecked(schema) ? undefined : check),
-      check,
-      format: (output, call) => formatParsed(schema, output, call),
-    };
-  }
-  if (!service.exact) return undefined;
-  const warning = `${path} sent its output without the schema's transforms, so they hide nothing; replace exact: true with parseOutput: 'server'`;
-  return {
-    check: (output, call) => exactOutput(schema, output, () => call.warnOnce(warning, 'invalid-option', () => warning)),
-    format: wrapOutput,
-  };
-}
-
-/** Wraps a handler in its middleware, and in the steps that validate and send its outputs. */
+/** Wraps a handler in its middleware, and in the steps that parse and format its outputs. */
 function withOutputSteps(
-  { begin, check, format }: OutputSteps,
   method: Method,
   handler: Handler<CallContext>,
   middleware: readonly Middleware<CallContext>[],
 ): Handler<CallContext> {
+  const { parse, format } = outputStepsOf(method.output);
   const isStream = streamsOutput(method.stream);
-  const checkAll = (output: unknown, call: ServedCall): unknown => {
-    if (!isStream) return check(output, call);
-    if (!isAnyIterable(output)) return output; // `streamingHandler` rejects this
-    return mapItems(output, (item) => andThen(check(item, call), (checked) => format(checked, call)));
-  };
-  const checking: Handler<CallContext> = (input, context) =>
-    andThen(handler(input, context), (output) => checkAll(output, asServedCall(context)));
-  const composed = compose(middleware, withValidation(method, checking));
+  let parsing = handler;
+  if (isStream) {
+    parsing = (input, context) => {
+      const call = asServedCall(context);
+      const formatItem = (item: unknown): unknown => format(item, call);
+      const mapItem = parse ? (item: unknown): unknown => andThen(parse(item), formatItem) : formatItem;
+      // `streamingHandler` rejects an output that is not iterable.
+      return andThen(handler(input, context), (items) => (isAnyIterable(items) ? mapItems(items, mapItem) : items));
+    };
+  } else if (parse !== undefined || method.output === NO_OUTPUT) {
+    parsing = (input, context) => andThen(handler(input, context), parse ?? ((): void => {}));
+  }
+  const composed = compose(middleware, withValidation(method, parsing));
+  // The output of a stream is only the number of items sent. The items themselves are formatted above.
+  const finish = isStream ? wrapOutput : format;
   return (input, context) => {
     const call = asServedCall(context);
     const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(call));
-    begin?.(call);
-    // For a stream, `output` is only the number of items sent. The items themselves were formatted in `checkAll`.
-    return andThen(composed(isUndefined ? undefined : input, call), (output) =>
-      (isStream ? wrapOutput : format)(output, call),
-    );
+    call.parseOutput = parse;
+    const output = composed(isUndefined ? undefined : input, call);
+    return isPromise(output) ? Promise.resolve(output).then((value) => finish(value, call)) : finish(output, call);
   };
 }
 
@@ -223,9 +189,28 @@ function withValidation(method: Method, handler: Handler<CallContext>): Handler<
   };
   if (isUnchecked(schema)) return begin;
   return (input, context) => {
-    const value = checkValue(schema, input, 'input');
+    const value = checkInput(schema, input, asServedCall(context), 'failed');
     return isPromise(value) ? value.then((validated) => begin(validated, context)) : begin(value, context);
   };
+}
+
+/** Validates an input or an item. May return a promise. @throws RequestError */
+function checkInput(schema: AnySchema, input: unknown, call: ServedCall, outcome: Outcome): unknown {
+  if (isUnchecked(schema)) return input;
+  const value = checkValue(schema, input, 'input', outcome);
+  if (value === input || messageOf(schema)?.hasUserSchema !== false) return value;
+  call.holdInput(value); // a message from another codec has gained its default values
+  return value;
+}
+
+/** Counts and validates an item. Its error has the outcome `unknown`, because earlier items have been handled. */
+function checkItem(schema: AnySchema, item: unknown, call: ServedCall): unknown {
+  try {
+    call.holdInput(item);
+    return checkInput(schema, item, call, 'unknown');
+  } catch (error) {
+    throw isQuorateError(error) ? withUnknownOutcome(error) : error;
+  }
 }
 
 /** Like {@link withValidation}, for a streaming method. The call lasts until its streams end, for middleware too. */
@@ -241,8 +226,8 @@ function streamingHandler({ input: schema, stream }: Method, handler: Handler<Ca
     }
     const handlerInput =
       stream === 'server'
-        ? await checkValue(schema, input, 'input')
-        : checkedItems(streams, schema, 'input', [context.signal]);
+        ? await checkInput(schema, input, call, 'failed')
+        : checkedItems(streams, 'input', [context.signal], (item) => checkItem(schema, item, call));
     const { signal } = context;
     const unwatch = onAbort(signal, () => streams.fail(signal.reason));
     try {

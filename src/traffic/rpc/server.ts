@@ -8,7 +8,6 @@ import {
   resolveOnError,
   reporter,
   createWarnOnce,
-  redirectWarnings,
   type LogOptions,
   type Report,
   type WarnOnce,
@@ -19,24 +18,27 @@ import type { Transport } from '../../base/core/transport.ts';
 import { waitAtMost } from '../../base/waiting/index.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import type { RequestContext } from '../../io/requests/serve.ts';
-import { ServedCall, type ArrivedCall, type CallContext, type Deliver, type SignalledCalls } from './call-context.ts';
 import {
-  checkCodecs,
-  encodeOutput,
-  withWarnings,
-  unsupportedTypeError,
-  type CallCodec,
-  type MethodCodecs,
-} from './codecs.ts';
+  ServedCall,
+  type ArrivedCall,
+  type CallContext,
+  type CallServices,
+  type Deliver,
+  type SignalledCalls,
+} from './call-context.ts';
+import { CallLimit } from './call-limit.ts';
+import { CallMemory } from './call-memory.ts';
+import { checkCodecs, encodeOutput, unsupportedTypeError, type CallCodec, type MethodCodecs } from './codecs.ts';
 import { streamsOutput } from './contract.ts';
 import { Endpoint, LEAVING } from './endpoint.ts';
-import { errorForCaller, isDependencyError, needsRepair, markIncomingError } from './errors.ts';
+import { errorForCaller, isDependencyError, needsRepair, markIncomingError, toPublicError } from './errors.ts';
 import { decodeInput } from './input-decoding.ts';
-import { isPlainJson, warnOfConversion } from './json.ts';
+import { checkAnswerMetadata } from './metadata.ts';
 import { compose, isRecorder, type Middleware } from './middleware.ts';
 import { OpenCalls } from './open-calls.ts';
 import { buildRoutes, type Implementation, type Route } from './routes.ts';
 import type { StreamLink } from './streams/link.ts';
+import { UndecodedInput } from './transport-guard.ts';
 import { parseCall, type ParsedCall } from './wire.ts';
 
 /** Options of {@link rpcServer}. */
@@ -48,8 +50,8 @@ export interface RpcServerOptions extends LogOptions {
   /** Codecs to support besides JSON and MessagePack, such as `protobufCodec(root)`. @defaultValue none */
   readonly codecs?: Iterable<CallCodec>;
   /**
-   * Called with each error whose message callers do not get: errors behind the codes `internal` and
-   * `unauthenticated`, and errors of nested calls that a handler passes on.
+   * Called with each error whose message callers do not get: errors behind the code `internal`, and errors of nested
+   * calls that a handler or middleware passes on.
    *
    * @defaultValue none: the errors go to `log`. If neither `log` nor the `logging` middleware is used, they are emitted
    * as process warnings
@@ -72,10 +74,10 @@ export interface CloseOptions {
 /** Options of `listen` of {@link RpcServer}. */
 export interface ListenOptions {
   /**
-   * The maximum number of open calls on the transport, including idle streams. One peer may use half of them. Further
-   * calls fail with the code `overloaded`.
+   * The maximum number of open single calls on the transport, and separately of open streams. One peer may use three
+   * quarters of each. Further calls fail with the code `overloaded`.
    *
-   * @defaultValue 4096
+   * @defaultValue 10000
    */
   readonly maxCalls?: number;
 }
@@ -121,10 +123,13 @@ const PRUNE_THRESHOLD = 256;
  * Calls to unknown methods are all recorded under this name, so that callers cannot create an unbounded number of
  * metric labels.
  */
-const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none' } as const;
+const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none', hasInputSchema: false } as const;
 
 /** The server warns when it rejects a call with one of these codes, because the cause may be its own configuration. */
 const WARNED_CODES = ['malformed', 'too-large', 'overloaded'];
+
+/** The estimated memory of an open call on a transport, without its input. */
+const CALL_BYTES = { single: 2 << 10, stream: 8 << 10 };
 
 const passThrough: Deliver = (output) => output;
 
@@ -143,6 +148,9 @@ export class RpcServer implements AsyncDisposable {
   readonly clock: Clock;
   /** @internal */
   readonly warnOnce: WarnOnce;
+  /** @internal */
+  readonly memory = new CallMemory();
+  readonly #services: CallServices;
   readonly #report: Report<[CallContext]>;
   /** Whether errors are emitted as process warnings, because neither `onError` nor `log` is set. */
   readonly #reportsAsWarning: boolean;
@@ -170,10 +178,10 @@ export class RpcServer implements AsyncDisposable {
     this.#reportsAsWarning = !resolveOnError(options) && options.log === undefined;
     this.warnOnce = createWarnOnce(options);
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
-    this.routes = redirectWarnings(this.warnOnce, () =>
-      buildRoutes(services, this.middleware, checkCodecs(options.codecs)),
-    );
+    this.routes = buildRoutes(services, this.middleware, checkCodecs(options.codecs));
     this.#callsWithSignals = new OpenCalls(this.clock);
+    const { memory, warnOnce } = this;
+    this.#services = { signals: this.#callsWithSignals, memory, report: this.#report, warnOnce };
   }
 
   /**
@@ -197,13 +205,11 @@ export class RpcServer implements AsyncDisposable {
    * @throws QuorateError with code `already-served` when another server listens there
    */
   listen(transport: Transport, options: ListenOptions = {}): void {
-    // Compatibility: `transports.forEach(server.listen, server)` passes an index.
-    const { maxCalls = 4096 } = checkOptionKeys('listen', Object(options) as ListenOptions, 'maxCalls', this.warnOnce);
-    checkNumber('maxCalls', maxCalls, { min: 1 });
+    const { maxCalls } = checkOptionKeys('listen', checkOptions('options', options), 'maxCalls', this.warnOnce);
+    const limit = new CallLimit(maxCalls, this.memory, CALL_BYTES);
     if (this.#state !== 'open') throw new ClosedError('the RPC server');
     const endpoint = Endpoint.of(transport, this.clock);
-    endpoint.serve(this);
-    endpoint.requests.limitServing(maxCalls);
+    endpoint.serve(this, limit);
     this.#callers.set(endpoint, new Set());
   }
 
@@ -227,7 +233,13 @@ export class RpcServer implements AsyncDisposable {
       this.recordRefusal(path, call, error);
       throw error;
     }
-    const context = new ServedCall(route, call, this.#callsWithSignals, this.#report, this.warnOnce);
+    const context = new ServedCall(route, call, this.#services);
+    try {
+      context.holdInput(input);
+    } catch (error) {
+      this.recordRefusal(path, call, error);
+      throw error;
+    }
     this.#running++;
     let result: unknown;
     try {
@@ -254,14 +266,8 @@ export class RpcServer implements AsyncDisposable {
   /** Logs, counts and traces a call that ended before it reached the middleware. Never throws. @internal */
   recordRefusal(path: string, { from, metadata }: Pick<ArrivedCall, 'from' | 'metadata'>, error: unknown): void {
     const call = { from, metadata, timeoutMs: Infinity, caller: new AbortController() };
-    const context = new ServedCall(
-      this.routes.get(path) ?? UNKNOWN,
-      call,
-      this.#callsWithSignals,
-      this.#report,
-      this.warnOnce,
-    );
-    const callerError = errorForCaller(error, false);
+    const context = new ServedCall(this.routes.get(path) ?? UNKNOWN, call, this.#services);
+    const callerError = toPublicError(error);
     callListeners(() => compose(this.middleware.filter(isRecorder), () => null)(null, context));
     context.end(callerError.code, error);
     if (WARNED_CODES.includes(callerError.code)) this.#warnOfRefusal(context, callerError);
@@ -285,9 +291,25 @@ export class RpcServer implements AsyncDisposable {
     const callers = this.#callers.get(endpoint);
     if (callers?.has(caller.from) === false) this.#addCaller(callers, caller.from, endpoint);
     if (this.#state !== 'open') this.#notifiedPeers.get(endpoint)?.delete(caller.from);
+    const [{ limit }, isStream] = [endpoint, call.stream !== undefined];
+    const refusal = call.input instanceof UndecodedInput ? call.input.error : limit.refusalOf(isStream, call.from);
+    if (refusal !== undefined) {
+      this.recordRefusal(call.path, call, refusal);
+      throw refusal;
+    }
+    const result = this.#answerParsed(call, endpoint);
+    // A call that has ended synchronously need not be counted.
+    if (isPromise(result)) {
+      const leave = limit.add(isStream, call.from);
+      result.then(leave, leave);
+    }
+    return result;
+  }
+
+  #answerParsed(call: ParsedCall, endpoint: Endpoint): unknown {
     if (call.type === undefined && call.stream === undefined)
       return this.answerBy(endpoint.deliver, call.path, call.input, call);
-    const { deliver, input, streams, codecs } = redirectWarnings(this.warnOnce, () => this.#open(call, endpoint));
+    const { deliver, input, streams, codecs } = this.#open(call, endpoint);
     if (streams === undefined) return this.answerBy(deliver, call.path, input, { ...call, codecs });
     return Promise.resolve()
       .then(() => this.answerBy(deliver, call.path, input, { ...call, streams, codecs }))
@@ -300,9 +322,7 @@ export class RpcServer implements AsyncDisposable {
     endpoint: Endpoint,
   ): { deliver: Deliver; input: unknown; streams: StreamLink | undefined; codecs?: MethodCodecs } {
     const accept = (codecs?: MethodCodecs): StreamLink | undefined =>
-      call.stream === undefined
-        ? undefined
-        : endpoint.streams.accept(call.from, call.stream, withWarnings(this.warnOnce, codecs));
+      call.stream === undefined ? undefined : endpoint.streams.accept(call.from, call.stream, codecs);
     try {
       if (call.type === undefined) return { deliver: endpoint.deliver, input: call.input, streams: accept() };
       const { stream, codecs: all } = this.route(call.path);
@@ -310,7 +330,6 @@ export class RpcServer implements AsyncDisposable {
       if (codecs === undefined) throw unsupportedTypeError(call.type, all.keys());
       const deliver: Deliver = (output, ...more) => {
         const sent = streamsOutput(stream) ? output : encodeOutput(codecs.output, output);
-        if (isPlainJson(codecs.output)) this.checkJsonOutput(call.path, output);
         return endpoint.deliver(sent, ...more);
       };
       return { deliver, input: decodeInput(codecs.input, call.input), streams: accept(codecs), codecs };
@@ -328,22 +347,16 @@ export class RpcServer implements AsyncDisposable {
     this.#pruneAt = 2 * callers.size + PRUNE_THRESHOLD;
   }
 
-  /** Warns if an output or an item that was sent as JSON has changed its type. @internal */
-  checkJsonOutput(path: string, output: unknown): void {
-    if (this.routes.get(path)?.isOutputUnchecked === true)
-      warnOfConversion(output, () => `the output of ${path}`, this.warnOnce);
-  }
-
   #deliver(deliver: Deliver, output: unknown, call: ArrivedCall, context: ServedCall): unknown {
     if (output === undefined && this.middleware.length > 0) context.warnIfOutputLost();
+    context.releaseInput();
     context.returned = undefined; // release the output, so that a slow reader does not retain it
     let delivered: unknown;
     try {
       if (context.hasExpired) throw context.abandonedError();
-      // Use `bind`, because a closure would keep `output` in memory until the response is written.
-      delivered = redirectWarnings(this.warnOnce, deliver.bind(null, output, call, context));
+      delivered = deliver(output, call, context);
     } catch (error) {
-      return this.#fail(context, error, error as QuorateError);
+      return this.#fail(context, error, toPublicError(error));
     }
     if (isPromise(delivered)) {
       // Do not make `close` wait while a large response is written: the client may read it late, or never.
@@ -359,12 +372,11 @@ export class RpcServer implements AsyncDisposable {
 
   #handlerFailed(context: ServedCall, error: unknown): never {
     const cause = context.hasBegun ? context.causeOf(error) : error;
-    return this.#fail(
-      context,
-      error,
-      errorForCaller(cause, context.hasBegun),
-      isDependencyError(cause, context.hasBegun),
-    );
+    const callerError = errorForCaller(cause, context.hasBegun);
+    const mistake =
+      callerError.code === 'internal' ? undefined : checkAnswerMetadata(context.answerMetadata, callerError);
+    if (mistake !== undefined) return this.#fail(context, mistake, toPublicError(mistake));
+    return this.#fail(context, error, callerError, isDependencyError(cause, context.hasBegun));
   }
 
   /**
@@ -415,7 +427,6 @@ export class RpcServer implements AsyncDisposable {
     this.#state = 'closed';
     this.#idle = Promise.withResolvers<void>();
     this.#stopping.abort(markIncomingError(new ClosedError('the RPC server', { outcome: 'unknown' })));
-    for (const call of this.#callsWithSignals) call.onServerClose();
     if (this.#running > 0) await waitAtMost({ clock: this.clock, timeoutMs }, this.#idle.promise);
     this.#callsWithSignals.close((call) => call.abort(new ClosedError('the RPC server', { outcome: 'unknown' })));
     for (const { endpoint, id, mayRepeat } of firstRound) {

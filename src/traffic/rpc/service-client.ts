@@ -5,7 +5,7 @@
 import { unpackTypes } from '../../base/codec/value-types.ts';
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { createWarnOnce, redirectWarnings, type WarnOnce } from '../../base/core/report.ts';
+import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
 import { checkSignal, withAnySignal } from '../../base/waiting/index.ts';
 import { JSON_TYPE, preferredCodecs, type CallCodec } from './codecs.ts';
@@ -16,7 +16,6 @@ import {
   NO_OUTPUT,
   streamsInput,
   streamsOutput,
-  validate,
   type AnySchema,
   type CheckedOutputOf,
   type InputOf,
@@ -25,10 +24,10 @@ import {
   type ServiceDefinition,
 } from './contract.ts';
 import { markCallError } from './errors.ts';
-import { announceWrapperSupport, announceParsedSupport, isParsedWrapper, unwrapOutput } from './exact-wire.ts';
+import { announceWrapperSupport, isParsedWrapper, unwrapOutput } from './exact-wire.ts';
 import { compose, type Handler, type Middleware } from './middleware.ts';
 import { OutgoingCall, type CallOptions, type ItemReader } from './outgoing-call.ts';
-import { isAnyIterable, mapItems } from './streams/send-each.ts';
+import { isAnyIterable } from './streams/send-each.ts';
 import { CallHead } from './wire.ts';
 
 /** A function for each method of a service: `await stock.reserve({ item: 'a' }, { timeoutMs: 100 })`. */
@@ -64,28 +63,28 @@ export function serviceClient<M extends Methods>(
 ): ServiceClient<M> {
   const { methods } = checkOptions('service', service, 'a result of defineService()');
   const calls = Object.entries(methods).map(([name, method]) => {
-    const isParsed = service.parseOutput === 'server';
-    const output = isParsed ? parsedOutputSchema(method.output) : method.output;
-    const send = isParsed || service.exact ? exactSend(service, name, settings) : settings.send;
-    return [name, createMethodCaller(service.name, name, { ...method, output }, { ...settings, send })];
+    const send = announcingSend(service, name, settings);
+    return [name, createMethodCaller(service.name, name, method, { ...settings, send })];
   });
   return Object.freeze(Object.fromEntries(calls)) as ServiceClient<M>;
 }
 
-/** The schema of a response: it unwraps an output that the server has parsed, and parses any other output. */
-function parsedOutputSchema(schema: AnySchema): AnySchema {
-  const read = (response: unknown): ReturnType<typeof validate> => {
-    if (schema === NO_OUTPUT) return { value: undefined };
-    if (!isParsedWrapper(response)) return validate(schema, unwrapOutput(response));
-    const message = Object(unwrapOutput(response)) as { readonly output?: unknown };
-    unpackTypes(message);
-    return { value: message.output };
-  };
-  return { '~standard': { version: 1, vendor: 'quorate', validate: read } };
+/**
+ * Unwraps an output or a stream item that the server has parsed, and parses any other. May return a promise.
+ *
+ * @throws RequestError with code `invalid-output`
+ */
+function readOutput(schema: AnySchema, response: unknown): unknown {
+  if (schema === NO_OUTPUT) return undefined;
+  const output = unwrapOutput(response);
+  if (!isParsedWrapper(response)) return isUnchecked(schema) ? output : checkValue(schema, output, 'output');
+  const message = Object(output) as { readonly output?: unknown };
+  unpackTypes(message);
+  return message.output;
 }
 
-/** Sends the calls of a method so that `undefined` and `null` stay distinct. */
-function exactSend(
+/** Sends the calls of a method so that `undefined` and `null` stay distinct, and outputs are parsed only once. */
+function announcingSend(
   service: ServiceDefinition,
   name: string,
   { send, codecs = [] }: ClientSettings,
@@ -94,17 +93,10 @@ function exactSend(
   const supportsWrappers = preferredCodecs(service.codec, codecs).every(
     (codec) => codec.type === JSON_TYPE || codec.of(service.name, name) === undefined,
   );
-  const read = service.methods[name]!.output === NO_OUTPUT ? (): void => {} : unwrapOutput;
+  if (!supportsWrappers) return send;
   return (input, call) => {
-    if (supportsWrappers) announceWrapperSupport(call, input);
-    if (service.parseOutput === 'server') {
-      if (supportsWrappers) announceParsedSupport(call);
-      return send(input, call); // `parsedOutputSchema` unwraps the response
-    }
-    const { reader } = call;
-    if (reader === undefined) return send(input, call).then(read);
-    call.reader = { ...reader, onItems: (items) => reader.onItems(mapItems(items, read)) };
-    return send(input, call).finally(() => (call.reader = reader)); // middleware may send the call again
+    announceWrapperSupport(call, input);
+    return send(input, call);
   };
 }
 
@@ -118,10 +110,10 @@ function createMethodCaller(service: string, name: string, method: Method, setti
   const isStream = streamsOutput(stream);
   const handler = compose(middleware, isStream ? untilRead(send) : withValidation(method, send));
   const path = `${service}/${name}`;
-  const called = { service, name, head: new CallHead(path), method };
+  const called = { service, name, head: new CallHead(path), method, warnOnce };
   const begin: StartCall = (input, options, reader) => {
     try {
-      const call = redirectWarnings(warnOnce, () => new OutgoingCall(called, timeoutMs, options));
+      const call = new OutgoingCall(called, timeoutMs, options);
       if (streamsInput(stream) && !isAnyIterable(input))
         throw new InvalidOptionError('input', input, 'an async iterable or a list, since the method takes a stream');
       call.reader = reader;
@@ -168,7 +160,7 @@ async function* itemsOf(
     ended.catch(reject);
   });
   try {
-    yield* checkedItems(await opened, schema, 'output', signals);
+    yield* checkedItems(await opened, 'output', signals, (item) => readOutput(schema, item));
     consumed.resolve();
     await ended!;
   } catch (error) {
@@ -196,10 +188,9 @@ function untilRead(send: ClientSettings['send']): Handler<OutgoingCall> {
 
 /** Wraps `send` so that the output is validated. */
 function withValidation({ output: schema }: Method, send: ClientSettings['send']): Handler<OutgoingCall> {
-  if (isUnchecked(schema)) return send;
   return async (input, call) => {
     try {
-      const value = checkValue(schema, await send(input, call), 'output');
+      const value = readOutput(schema, await send(input, call));
       return isPromise(value) ? await value : value;
     } catch (error) {
       markCallError(error);

@@ -92,18 +92,13 @@ const retryInfo = /* @__PURE__ */ messageCodec<RetryInfo>({
  * @param path - `service/method` as the caller named it
  * @param maxDetailBytes - larger details are left out, and the message says so
  */
-export function statusOf(
-  error: QuorateError,
-  path: string,
-  maxDetailBytes = Infinity,
-  outcome = error.outcome,
-): GrpcStatus {
+export function statusOf(error: QuorateError, path: string, maxDetailBytes = Infinity): GrpcStatus {
   // Convert to strings, because JavaScript handlers can put any value in these fields.
   const [code, message] = [String(error.code), String(error.message)];
   const { text, messages, isLeftOut } = writeDetails((error as RequestError).details, maxDetailBytes);
   const fields = {
     code,
-    outcome,
+    outcome: error.outcome,
     method: path.slice(0, MAX_PATH_LENGTH),
     ...(refusalField(error).refused && { refused: 'true' }),
     ...(text !== undefined && { details: text }),
@@ -164,6 +159,7 @@ export function errorOfStatus({ code: number, message, details: all }: GrpcStatu
   const details = text === undefined ? undefined : tryOrUndefined((): unknown => JSON.parse(text));
   const [name, defaultCode] = STATUSES[number > 0 && number < STATUSES.length ? number : UNKNOWN]!;
   const ownInfo = quorateInfo?.get('method') === path ? quorateInfo : undefined;
+  // Previous release: a server of 1.1.0 tells `grpcClient` the outcome `failed` together with `refused`.
   const isPassedOn = ownInfo?.get('refused') === 'true';
   const errorCode = quorateInfo?.get('code') ?? defaultCode;
   const error = new RequestError(errorCode, message || `the server answered ${name.toUpperCase()}`, {

@@ -2,19 +2,17 @@
 import type { Clock } from '../../base/core/clock.ts';
 import type { ListedMember } from '../../base/core/members.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { redirectWarnings, type WarnOnce } from '../../base/core/report.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { dialRecord, looksLikeAddress, MemberAddresses } from '../../io/driver/member-addresses.ts';
 import type { Waiter } from '../../io/requests/request.ts';
 import { tracesRequests } from '../../io/requests/traced.ts';
 import { MIN_TIMEOUT_MS, toWireTimeout, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.ts';
-import { decodeOutput, encodeValue, withWarnings, type CallCodec } from './codecs.ts';
+import { decodeOutput, encodeValue, type CallCodec } from './codecs.ts';
 import { streamsInput, streamsOutput } from './contract.ts';
 import type { Endpoint } from './endpoint.ts';
 import { Negotiation } from './negotiation.ts';
 import { isQueueFull, QueueRetries } from './queue-retries.ts';
 import type { ServerAddresses } from './servers.ts';
-import { checkSurrogates } from './lone-surrogates.ts';
 import { checkJsonInput } from './outgoing-call.ts';
 import type { CallBody } from './wire.ts';
 
@@ -24,29 +22,21 @@ export class TransportSender implements AttemptSender {
   readonly #retries: QueueRetries;
   readonly #endpoint: Endpoint;
   readonly #clock: Clock;
-  readonly #warnOnce: WarnOnce;
   /** Chooses each call's codec; `undefined` if all calls use MessagePack. */
   readonly #negotiation: Negotiation | undefined;
 
-  constructor(
-    endpoint: Endpoint,
-    codecs: readonly CallCodec[],
-    { clock, warnOnce }: Pick<AttemptsOptions, 'clock' | 'warnOnce'>,
-  ) {
+  constructor(endpoint: Endpoint, codecs: readonly CallCodec[], { clock }: Pick<AttemptsOptions, 'clock'>) {
     this.#endpoint = endpoint;
     this.#clock = clock;
-    this.#warnOnce = warnOnce;
-    this.#retries = new QueueRetries(clock, (attempt) => redirectWarnings(warnOnce, () => this.#request(attempt)));
+    this.#retries = new QueueRetries(clock, (attempt) => this.#request(attempt));
     this.#negotiation = codecs.length === 0 ? undefined : new Negotiation(codecs, clock);
   }
 
   begin({ to, input, call, leftMs: remainingMs, signal }: Attempt, waiter: Waiter): boolean {
     if (call.stream !== 'none' || this.#negotiation !== undefined || tracesRequests()) return false;
     const timeoutMs = toWireTimeout(remainingMs);
-    redirectWarnings(this.#warnOnce, () => {
-      const body: CallBody = [call.head.with(call.metadata), checkSurrogates(input ?? null), timeoutMs];
-      this.#endpoint.requests.begin(to, body, { timeoutMs, signal }, waiter);
-    });
+    const body: CallBody = [call.head.with(call.metadata), input ?? null, timeoutMs];
+    this.#endpoint.requests.begin(to, body, { timeoutMs, signal }, waiter);
     return true;
   }
 
@@ -62,18 +52,17 @@ export class TransportSender implements AttemptSender {
     const codecs = negotiation?.choose(to, call);
     const options = { timeoutMs: toWireTimeout(remainingMs), signal };
     const value = streamsInput(stream) ? null : (input ?? null);
-    const sent = codecs === undefined ? checkSurrogates(value) : encodeValue(codecs.input, value);
-    if (codecs !== undefined) checkJsonInput(call, codecs.input, value, this.#warnOnce);
+    const sent = codecs === undefined ? value : encodeValue(codecs.input, value);
+    if (codecs !== undefined) checkJsonInput(call, codecs.input, value);
     const body: CallBody = [(codecs ?? call).head.with(metadata), sent, options.timeoutMs];
     const response =
       stream === 'none'
         ? endpoint.requests.request(to, body, options)
-        : endpoint.streams.request(endpoint.requests, attempt, body, withWarnings(this.#warnOnce, codecs));
+        : endpoint.streams.request(endpoint.requests, attempt, body, codecs);
     if (codecs === undefined) return response;
     const deadline = this.#clock.now() + remainingMs;
     return response.then(
-      (output) =>
-        streamsOutput(stream) ? output : redirectWarnings(this.#warnOnce, () => decodeOutput(codecs.output, output)),
+      (output) => (streamsOutput(stream) ? output : decodeOutput(codecs.output, output)),
       (error: unknown) => {
         if (!negotiation!.isRefusal(error, to, call, codecs)) throw error;
         return this.request({ ...attempt, leftMs: Math.max(MIN_TIMEOUT_MS, deadline - this.#clock.now()) });
@@ -98,7 +87,7 @@ export class TransportAddresses implements ServerAddresses {
   }
 
   replace(ids: readonly NodeId[]): void {
-    // Compatibility: any name from a source counts as an address, as custom transports have addresses in any form. The
+    // Any name from a source counts as an address, as custom transports have addresses in any form. The
     // exception is a peer whose packets have told such a transport its address.
     this.#members.addListed(
       ids.map((id) => ({ id })),

@@ -4,7 +4,7 @@ import type { NodeId } from '../../base/core/node-id.ts';
 import type { DropReason } from '../../base/core/transport.ts';
 import { sleepInBackground } from '../../base/waiting/index.ts';
 import { Budget } from './budget.ts';
-import { messagePack } from './lone-surrogates.ts';
+import { messagePack } from './codecs.ts';
 
 /** Why a response was not sent, or `null` if it was. */
 export type UnsentReason = DropReason | 'cancelled' | null;

@@ -8,7 +8,7 @@ import { formatMetadata, type Metadata } from './metadata.ts';
  * come the input, the remaining time in milliseconds, and any stream parameters. Further elements are ignored.
  *
  * With a codec other than the transport's, the method is followed by a space and the content type, and input and output
- * are bytes or null. A server without codec support rejects such a call as an unknown method.
+ * are bytes or null.
  *
  * An array with a single head string is twice as fast as an object with named fields.
  */

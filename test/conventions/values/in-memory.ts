@@ -35,11 +35,7 @@ const state = defineState(
   { get: ({ plain }) => plain.get('k'), getOrdered: ({ ordered }) => ordered.get('k'), all: ({ line }) => [...line] },
 );
 
-const service = rpc.defineService(
-  'values',
-  { get: rpc.method({ output: rpc.type<Value>() }) },
-  { parseOutput: 'server' },
-);
+const service = rpc.defineService('values', { get: rpc.method({ output: rpc.type<Value>() }) });
 const receiver = rpc.defineService('values', { put: rpc.method({ input: rpc.type<Value>() }) });
 
 function overTransport({ keep }: Trip, server: rpc.RpcServer): Pick<rpc.RpcClient, 'service'> {

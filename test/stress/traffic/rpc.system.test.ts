@@ -5,7 +5,7 @@ import { MemoryNetwork } from 'quorate/transport/memory';
 import { FAULTS, Traffic } from './harness.ts';
 
 const WORKERS = 4;
-const service = defineService('s', { work: method({ idempotent: true }) }, { parseOutput: 'server' });
+const service = defineService('s', { work: method({ idempotent: true }) });
 
 async function open(latencyMs: number, count: number) {
   const traffic = new Traffic();

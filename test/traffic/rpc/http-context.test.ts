@@ -45,7 +45,7 @@ it('sends an output over plain HTTP even if a header is invalid', async () => {
 
 it('transforms an output once behind a gateway that forwards only the content type', async () => {
   const output = z.number().transform((cents) => cents / 100);
-  const shop = defineService('shop', { price: method({ output }) }, { parseOutput: 'server' });
+  const shop = defineService('shop', { price: method({ output }) });
   const handler = httpHandler(rpcServer({ services: [implement(shop, { price: () => 1999 })] }));
   const client = httpClient({
     fetch(path, init) {

@@ -158,7 +158,7 @@ export class MemoryNode implements Transport, ChannelHost {
     let message = packet.content;
     try {
       const { codec } = channel;
-      if (codec !== null) message = codec.decode(packet.content as Uint8Array);
+      if (codec !== null) message = channel.decode(codec, packet.content as Uint8Array);
     } catch {
       this.#refused.add('malformed');
       return;

@@ -157,7 +157,7 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
     if (channel === null) return;
     let message: unknown;
     try {
-      message = channel.codec.decode(body);
+      message = channel.decode(channel.codec, body);
     } catch (error) {
       peer.connection?.refuse('malformed', `a message on channel ${inbound.name} is malformed`, error);
       return;

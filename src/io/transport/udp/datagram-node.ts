@@ -156,7 +156,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
     if (channel === null) return;
     let message: unknown;
     try {
-      message = channel.codec.decode(body);
+      message = channel.decode(channel.codec, body);
     } catch {
       return this.refused.add('malformed');
     }

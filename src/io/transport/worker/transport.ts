@@ -147,7 +147,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
     if (channel === null) return;
     let message: unknown;
     try {
-      message = channel.codec.decode(body);
+      message = channel.decode(channel.codec, body);
     } catch (error) {
       connection.refuse('malformed', `a message on channel ${name} is malformed`, error);
       return;

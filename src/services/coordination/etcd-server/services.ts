@@ -33,7 +33,9 @@ export function etcdServices(deps: EtcdServiceDeps): Implementation[] {
   const codec = etcdCodec((revision) => deps.member.headerAt(revision));
   return Object.entries(deps.methods).map(([name, service]) => {
     const entries = Object.entries(service).map(([key, definition]) => [key, toHandler(deps, definition)] as const);
-    const methods = Object.fromEntries(entries.map(([key, [stream]]) => [key, method({ input: type(), stream })]));
+    const methods = Object.fromEntries(
+      entries.map(([key, [stream]]) => [key, method({ input: type(), output: type(), stream })]),
+    );
     const handlers = Object.fromEntries(entries.map(([key, [, handler]]) => [key, handler]));
     return { service: { ...defineService(name, methods), codec }, handlers };
   });

@@ -50,7 +50,7 @@ export interface GrpcClientOptions extends Omit<
   /**
    * The maximum number of open and waiting calls. Further calls fail with the code `overloaded`.
    *
-   * @defaultValue 10000
+   * @defaultValue no limit
    */
   readonly maxCalls?: number;
   /**
@@ -99,7 +99,7 @@ export function checkGrpcOptions(options: GrpcClientOptions): GrpcSettings {
   return {
     secureContext: tls === undefined ? undefined : createClientTlsContext(tls),
     authority: authority === undefined ? undefined : checkAuthority(authority),
-    ...checkSharedOptions(options),
+    ...checkSharedOptions(options, Infinity),
     connectTimeoutMs: checkNumber('connectTimeoutMs', options.connectTimeoutMs ?? 3000, TIMEOUT_RANGE),
     keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 300_000, TIMEOUT_RANGE),
   };

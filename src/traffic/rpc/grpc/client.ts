@@ -3,11 +3,11 @@ import { parseAddress } from '../../../base/core/address.ts';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
 import { isRecord } from '../../../base/core/members.ts';
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
-import { reporter, redirectWarnings, type Report, type WarnOnce } from '../../../base/core/report.ts';
+import { reporter, type Report } from '../../../base/core/report.ts';
 import { skipsInvalid } from '../../members/follow-source.ts';
 import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.ts';
 import { checkClientOptions, type ResolvedClientOptions } from '../client-options.ts';
-import { encodeMessage, withWarnings, preferredCodecs, type CallCodec } from '../codecs.ts';
+import { encodeMessage, messagePack, preferredCodecs, type CallCodec } from '../codecs.ts';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.ts';
 import { withMetadata } from '../header-metadata.ts';
 import { OpenCalls } from '../open-calls.ts';
@@ -91,9 +91,7 @@ export class GrpcClient implements AsyncDisposable {
     const { name, methods, codec } = checkOptions('service', definition, 'a result of defineService()');
     const { middleware, timeoutMs, codecs: clientCodecs, ...common } = this.#options;
     const codecs = preferredCodecs(codec, clientCodecs);
-    const targets = new Map(
-      Object.keys(methods).map((method) => [method, createTarget(codecs, name, method, common.warnOnce)]),
-    );
+    const targets = new Map(Object.keys(methods).map((method) => [method, createTarget(codecs, name, method)]));
     const options: AttemptsOptions = {
       ...common,
       sender: { request: (attempt) => this.#request(attempt, targets.get(attempt.call.method)!) },
@@ -143,9 +141,7 @@ export class GrpcClient implements AsyncDisposable {
     signal?.throwIfAborted();
     if (this.#streams.size >= maxCalls)
       throw new OverloadedError('the gRPC client', `${maxCalls} open calls (maxCalls)`);
-    const fields = redirectWarnings(this.#options.warnOnce, () =>
-      withMetadata(requestHeadersOf(target, authority?.text ?? to), call.metadata),
-    );
+    const fields = withMetadata(requestHeadersOf(target, authority?.text ?? to), call.metadata, this.#options.warnOnce);
     if (compresses) fields['grpc-encoding'] = 'gzip';
     const body = input instanceof OutgoingItems ? input : encodeMessage(target.codecs, 'input', input);
     const connection = this.#connections.connectionTo(to);
@@ -203,19 +199,13 @@ function requestHeadersOf({ path, contentType }: GrpcTarget, authority: string):
   };
 }
 
-function createTarget(
-  candidates: readonly CallCodec[],
-  service: string,
-  method: string,
-  warnOnce: WarnOnce,
-): GrpcTarget {
+function createTarget(candidates: readonly CallCodec[], service: string, method: string): GrpcTarget {
   const path = `${service}/${method}`;
   for (const codec of candidates) {
-    const codecs = redirectWarnings(warnOnce, () => codec.of(service, method));
-    if (codecs !== undefined)
-      return { path: codecs.path ?? path, contentType: grpcTypeOf(codec.type), codecs: withWarnings(warnOnce, codecs) };
+    const codecs = codec.of(service, method);
+    if (codecs !== undefined) return { path: codecs.path ?? path, contentType: grpcTypeOf(codec.type), codecs };
   }
-  return { path, contentType: 'application/grpc+msgpack', codecs: withWarnings(warnOnce) };
+  return { path, contentType: 'application/grpc+msgpack', codecs: { input: messagePack, output: messagePack } };
 }
 
 /**

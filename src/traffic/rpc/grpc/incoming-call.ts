@@ -3,7 +3,7 @@ import { isNativePromise } from '../../../base/core/realms.ts';
 import { SMALL_BYTES } from '../budget.ts';
 import { PROTOBUF_TYPE, unsupportedTypeError, type MethodCodecs } from '../codecs.ts';
 import { streamsInput } from '../contract.ts';
-import { cancelledError, statedOutcome, toPublicError } from '../errors.ts';
+import { cancelledError, toPublicError } from '../errors.ts';
 import { checkedFields, metadataOf, validOrEmpty, withMetadata } from '../header-metadata.ts';
 import { CALL_ENDED_ERROR, IncomingCall, type ServerResources } from '../incoming-call.ts';
 import { checkEncoding, readSingleMessage } from '../message-reader.ts';
@@ -64,12 +64,7 @@ export class GrpcCall extends IncomingCall {
    */
   get isForeign(): boolean {
     const { 'user-agent': agent = '', 'grpc-accept-encoding': encodings } = this.#requestHeaders;
-    return !this.#hasOwnAgent && (encodings !== ENCODINGS || agent.includes('grpc-dotnet'));
-  }
-
-  /** Whether the caller is certainly `grpcClient`. */
-  get #hasOwnAgent(): boolean {
-    return this.#requestHeaders['user-agent']?.includes('grpc-node-quorate') === true;
+    return !agent.includes('grpc-node-quorate') && (encodings !== ENCODINGS || agent.includes('grpc-dotnet'));
   }
 
   protected read(): Promise<Uint8Array> | null {
@@ -128,7 +123,7 @@ export class GrpcCall extends IncomingCall {
   }
 
   protected succeed(output: Uint8Array | undefined): void {
-    const trailers = checkedFields({ 'grpc-status': '0' }, this.answerMetadata.trailers);
+    const trailers = checkedFields({ 'grpc-status': '0' }, this.answerMetadata.trailers, this.server.warnOnce);
     this.#respond();
     const isLarge = output !== undefined && output.length > SMALL_BYTES;
     this.#finish(trailers, isLarge ? this.writeLarge(output) : output && this.frame(output));
@@ -137,7 +132,7 @@ export class GrpcCall extends IncomingCall {
   /** Sends the response headers, unless they were already sent. */
   #respond(metadata = this.answerMetadata.headers): void {
     if (this.#stream.headersSent || !this.isOpen) return;
-    const headers: OutgoingHttpHeaders = checkedFields(this.#responseHeaders(), metadata);
+    const headers: OutgoingHttpHeaders = checkedFields(this.#responseHeaders(), metadata, this.server.warnOnce);
     if (this.cookies !== undefined) headers['set-cookie'] = [headers['set-cookie'] ?? [], this.cookies].flat();
     this.#stream.respond(headers, WITH_TRAILERS);
   }
@@ -151,8 +146,8 @@ export class GrpcCall extends IncomingCall {
     if (this.#isDisconnected) return;
     const [headers, customTrailers] = [this.answerMetadata.headers, this.answerMetadata.trailers].map(validOrEmpty);
     const publicError = toPublicError(error);
-    const status = statusOf(publicError, this.path, MAX_DETAIL_BYTES, statedOutcome(publicError, this.#hasOwnAgent));
-    const trailers = withMetadata(statusFields(status), customTrailers!);
+    const status = statusOf(publicError, this.path, MAX_DETAIL_BYTES);
+    const trailers = withMetadata(statusFields(status), customTrailers!, this.server.warnOnce);
     if (Object.keys(headers!).length > 0 || this.cookies !== undefined) this.#respond(headers);
     if (this.#stream.headersSent) return this.#finish(trailers, this.writing);
     if (this.isOpen) this.#stream.respond({ ...this.#responseHeaders(), ...trailers }, { endStream: true });

@@ -4,6 +4,7 @@ import { checkBoolean, checkFunction, checkNumber, checkOptions, checkOptionKeys
 import type { ReportOptions } from '../../../base/core/report.ts';
 import { checkListen } from '../../../io/transport/tcp/address.ts';
 import type { FetchHandler } from '../../http/node/fetch-listener.ts';
+import { checkMaxCalls, MAX_CALLS } from '../call-limit.ts';
 import { checkGrpcTls, type GrpcTlsOptions, type TlsContext } from './tls.ts';
 
 /** Options of {@link openGrpcServer}. */
@@ -30,8 +31,8 @@ export interface GrpcServerOptions extends ReportOptions {
    */
   readonly maxMessageBytes?: number;
   /**
-   * The maximum number of open calls. A cancelled call counts until its handler ends. Further calls fail with the code
-   * `overloaded`.
+   * The maximum number of open single calls, and separately of open streams. A cancelled call counts until its handler
+   * ends. Further calls fail with the code `overloaded`.
    *
    * @defaultValue 10000
    */
@@ -100,7 +101,7 @@ export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
     listen: checkListen(options.listen, "such as { host: '0.0.0.0', port: 50051 }"),
     tls: tls === undefined ? undefined : checkGrpcTls(tls, 'server'),
     http: http === undefined ? undefined : checkFunction('http', http),
-    ...checkSharedOptions(options),
+    ...checkSharedOptions(options, MAX_CALLS),
     reflection: checkBoolean('reflection', options.reflection ?? true),
     keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 60_000, TIMEOUT_RANGE),
     maxConnectionAgeMs: checkNumber('maxConnectionAgeMs', options.maxConnectionAgeMs ?? Infinity, TIMEOUT_RANGE),
@@ -112,11 +113,12 @@ export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
 /** Checks the options that servers and clients share. @throws InvalidOptionError */
 export function checkSharedOptions(
   options: Pick<GrpcServerOptions, 'maxMessageBytes' | 'maxCalls' | 'compression' | 'keepAliveTimeoutMs'>,
+  defaultMaxCalls: number,
 ): SharedSettings {
   const { maxMessageBytes = 4 << 20 } = options;
   return {
     maxMessageBytes: checkNumber('maxMessageBytes', maxMessageBytes, { min: 1, max: 2 ** 31 - 1 }),
-    maxCalls: checkNumber('maxCalls', options.maxCalls ?? 10_000, { min: 1 }),
+    maxCalls: checkMaxCalls(options.maxCalls ?? defaultMaxCalls),
     compresses: checkCompression(options.compression),
     keepAliveTimeoutMs: checkNumber('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 20_000, TIMEOUT_RANGE),
   };

@@ -64,7 +64,7 @@ export class GrpcServer implements AsyncDisposable {
     const reporting: ReportOptions = pickOptions(options, 'onError log');
     const onRequest = fetchListener(http, reporting);
     this.#report = reporter(options, 'the gRPC server has a problem');
-    this.#calls = new GrpcServerCalls(this.#settings, clock, this.#report);
+    this.#calls = new GrpcServerCalls({ ...this.#settings, callMemory: server.memory }, clock, this.#report);
     this.#health = new Health(servicesOf(server), () => !this.#closing && server.status().state === 'open');
     const shared = { clock, onError: this.#report };
     const reflection = settings.reflection ? reflectionServices(server.routes) : [];
@@ -203,8 +203,8 @@ function notGrpc(): Response {
  * server.
  *
  * The response of a unary call is already in memory when its size is known, so unread responses may take up to 1 GiB
- * before further ones wait. Values that handlers hold, and a flow-control window for each call (256 KiB over gRPC), are
- * not counted. Bound those with `maxCalls` or the `limited` middleware.
+ * before further ones wait. A flow-control window for each call (256 KiB over gRPC) is not counted: `maxCalls` bounds
+ * those. Open calls and their decoded inputs may use half of the heap; further calls fail with `overloaded`.
  *
  * The descriptors of reflection are made from what `protobufjs` keeps, and differ from your files in these ways:
  *

@@ -6,6 +6,7 @@ import { systemRandom } from '../../../base/core/system.ts';
 import { after } from '../../../base/waiting/index.ts';
 import { namesIn } from '../../../io/transport/tcp/certificate.ts';
 import { remoteAddressOf } from '../../http/node-requests.ts';
+import { MAX_CALLS } from '../call-limit.ts';
 import { codecTypeOf } from './fields.ts';
 import { keepAlive, TCP_KEEP_ALIVE_MS, type KeepAliveOptions } from './keep-alive.ts';
 
@@ -38,11 +39,11 @@ export function sessionOptions(settings: Settings): SessionOptions {
   };
 }
 
-/** The limit on concurrent streams per connection. Clients queue any more. */
-const MAX_STREAMS = 10_000;
+/** The limit on concurrent HTTP/2 streams per connection, for both kinds of calls. Clients queue any more. */
+const MAX_STREAMS = 2 * MAX_CALLS;
 
 /** The burst and per-second rate of cancellations above which a client is disconnected. */
-const RESET_LIMITS = { streamResetBurst: 10 * MAX_STREAMS, streamResetRate: MAX_STREAMS };
+const RESET_LIMITS = { streamResetBurst: 10 * MAX_CALLS, streamResetRate: MAX_CALLS };
 
 /** A server's HTTP/2 connections. */
 export class Http2Sessions {

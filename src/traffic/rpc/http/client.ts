@@ -10,7 +10,6 @@ import {
   checkOptions,
 } from '../../../base/core/options.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { warnOnce } from '../../../base/core/report.ts';
 import { checkClock } from '../../../base/core/system.ts';
 import { Interruptible, onAbort, unlessAborted, watchTimeout } from '../../../base/waiting/index.ts';
 import type { Fetch } from '../../http/balanced-fetch.ts';
@@ -26,7 +25,7 @@ import {
 } from '../codecs.ts';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.ts';
 import { markCallError } from '../errors.ts';
-import { acceptsParsed } from '../exact-wire.ts';
+import { acceptsParsed, isAnnouncement } from '../exact-wire.ts';
 import { json, mappingOf, type JsonMapping } from '../json.ts';
 import { formatMetadata } from '../metadata.ts';
 import type { Middleware } from '../middleware.ts';
@@ -179,7 +178,7 @@ async function request(input: unknown, exchange: HttpCall): Promise<unknown> {
   const { type, input: inputCodec, output: outputCodec } = negotiated ?? common;
   try {
     const { type: sentType, bytes } = writeValue(input, type, inputCodec);
-    checkJsonInput(call, inputCodec, input, warnOnce);
+    checkJsonInput(call, inputCodec, input);
     const response = await post(exchange, input === undefined ? undefined : bytes, sentType, type);
     const output = await readBytes(response);
     return hasNoValue(response) ? null : decodeOutput(outputCodec, output);
@@ -213,7 +212,9 @@ async function post(
   const init: RequestInit & { readonly duplex?: 'half' } = {
     method: idempotent ? 'PUT' : 'POST',
     headers: {
-      ...Object.fromEntries(Object.entries(metadata).filter(([name]) => !RESERVED_HEADERS.test(name))),
+      ...Object.fromEntries(
+        Object.entries(metadata).filter(([name]) => !RESERVED_HEADERS.test(name) && !isAnnouncement(name)),
+      ),
       accept: COMMON_CODECS.has(accept) ? accept : `${acceptedType}, ${JSON_TYPE}`, // JSON is needed for errors
       'content-type': acceptsParsed(call) ? type + READS_PARSED : type,
       ...(timeoutMs <= MAX_TIMEOUT && { [TIMEOUT_HEADER]: String(Math.ceil(timeoutMs)) }),
@@ -245,7 +246,7 @@ async function callWithStreams(input: unknown, exchange: HttpCall): Promise<unkn
     : input === undefined
       ? undefined
       : codecs.input.encode(input);
-  if (!sendsItems) checkJsonInput(call, codecs.input, input, warnOnce);
+  if (!sendsItems) checkJsonInput(call, codecs.input, input);
   const response = await post(
     exchange,
     body,

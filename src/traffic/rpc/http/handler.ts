@@ -1,38 +1,32 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { reporter, type LogOptions } from '../../../base/core/report.ts';
 import { RequestError } from '../../../io/requests/request.ts';
+import { CallLimit } from '../call-limit.ts';
 import { JSON_TYPE } from '../codecs.ts';
 import { MessageMemory } from '../memory.ts';
 import type { RpcServer } from '../server.ts';
 import { ConnectCall } from './connect/call.ts';
 import { STREAM_TYPES, VERSION_HEADER } from './connect/wire.ts';
 import { PlainCall } from './plain-call.ts';
-import { CallLimit, checkPrefix } from './serving.ts';
+import { checkPrefix } from './serving.ts';
 import { contentTypeOf } from './wire.ts';
 
 /** Options of {@link httpHandler}. */
 export interface HttpHandlerOptions extends LogOptions {
   /** The path prefix before the service name, such as `/api`. @defaultValue `''` */
   readonly prefix?: string;
-  /** The maximum size of a body, or of one item of a stream, in bytes. @defaultValue 8 MiB, as for messages over TCP */
+  /** The maximum size of a body, or of one item of a stream, in bytes. @defaultValue 1 MiB, as in nginx */
   readonly maxBodyBytes?: number;
   /**
-   * The maximum number of open calls. A cancelled call counts until its handler ends. Further calls fail with the code
-   * `overloaded`.
+   * The maximum number of open single calls, and separately of open streams. A cancelled call counts until its handler
+   * ends. Further calls fail with the code `overloaded`.
    *
-   * @defaultValue no limit, and one warning above 10000
+   * @defaultValue 10000
    */
   readonly maxCalls?: number;
   /** The value of the `WWW-Authenticate` header in responses with status 401. @defaultValue `'Bearer'` */
   readonly challenge?: string;
-  /**
-   * Whether plain HTTP responses carry the headers of `answerMetadata`, as Connect responses always do. The cookies of
-   * `setCookie` are sent either way.
-   *
-   * @defaultValue false
-   */
-  readonly answerHeaders?: boolean;
   /**
    * Called when the handler cannot read a request because of a server-side error, as when a framework has already
    * read the body, and when it drops a response that a client does not read. Errors of calls go
@@ -60,22 +54,21 @@ export interface HttpHandlerOptions extends LogOptions {
  * - The `onError` of `httpHandler` is called for bodies that a framework has already read, and for stalled responses.
  *   Handler errors go to the server's `onError`.
  *
- * With a service's `parseOutput: 'server'`, the client sends the metadata `quorate-exact` and `quorate-parsed`, which a
- * CORS policy must allow. `httpClient` also adds `; quorate=parsed` to the content type, for gateways that drop unknown
- * headers. The server then marks the output as parsed, and lists its dates and bytes. It refuses other class instances.
- * Callers such as curl get the parsed value alone, with dates as ISO strings. An HTTP request without a body has the
- * input `undefined`.
+ * A browser's request without a content type is refused with `cross-site` if it comes from another origin. A request
+ * without a body has the input `undefined`.
  *
- * Turn that option on in clients first. They parse any output that a server has not parsed. A client without the
- * option, or with Protobuf or a custom codec, parses the server's result again. If that would change the value, the
- * call fails with `invalid-output`. Over HTTP, the server recognises such a client by an `Accept` header without
- * wildcards. A unary JSON call without `timeout-ms` could be from any caller, so it gets such a value as
+ * `httpClient` adds `; quorate=parsed` to the content type. The server then marks the output as parsed, and lists its
+ * dates and bytes. It refuses other class instances. Callers such as curl get the parsed value alone, with dates as ISO
+ * strings.
+ *
+ * A client with Protobuf or a custom codec parses the server's result again. If that would change the value, the call
+ * fails with `invalid-output`. Over HTTP, the server recognises such a client by an `Accept` header without wildcards. A
+ * unary JSON call without `timeout-ms` could be from any caller, so it gets such a value as
  * `application/vnd.quorate.parsed+json`, which `httpClient` refuses with `not-rpc`. Other callers can send
- * `quorate-parsed: plain` to skip this check. A gateway without the option must not forward `quorate-parsed`. A server
- * without the option answers `unavailable` for an idempotency key whose response was stored with it.
+ * `quorate-parsed: plain` to skip this check.
  *
- * In three cases, `undefined` travels as it does without the option: if only one side has it, with Protobuf or a custom
- * codec, and as an item of a client stream. A schema such as `z.string().optional()` still restores it.
+ * `undefined` arrives as `null` with Protobuf or a custom codec, and as an item of a client stream. A schema such as
+ * `z.string().optional()` still restores it.
  *
  * Connect is selected by the header `connect-protocol-version`, by the content types `application/proto`,
  * `application/connect+proto` and `application/connect+json`, or by `connect=v1` in a GET. gRPC and gRPC-Web get 415.
@@ -93,17 +86,16 @@ export function httpHandler(
   options: HttpHandlerOptions = {},
 ): (request: Request, frameworkRequest?: unknown) => Promise<Response> {
   const { challenge = 'Bearer' } = checkOptions('options', options);
-  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes maxCalls challenge answerHeaders onError log');
+  checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes maxCalls challenge onError log');
   const prefix = checkPrefix(options.prefix);
   if (typeof challenge !== 'string' || !/^[!-~][ -~]*$/.test(challenge)) {
     throw new InvalidOptionError('challenge', challenge, 'one line of ASCII, such as Basic realm="shop"');
   }
-  const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 8 << 20, { min: 1 });
+  const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 1 << 20, { min: 1 });
   const report = reporter(options, 'httpHandler could not serve a request');
-  const calls = new CallLimit(options);
-  const answerHeaders = checkBoolean('answerHeaders', options.answerHeaders ?? false);
+  const calls = new CallLimit(options.maxCalls, server.memory, CALL_BYTES);
   const memory = new MessageMemory(server.clock);
-  const settings = { server, prefix, maxBodyBytes, challenge, answerHeaders, report, calls, memory };
+  const settings = { server, prefix, maxBodyBytes, challenge, report, calls, memory };
   const ownTypes = new Set([...server.routes.values()].flatMap(({ codecs }) => [...codecs.keys()]));
   return async (request, frameworkRequest) => {
     const protocol = protocolOf(request, ownTypes);
@@ -113,13 +105,15 @@ export function httpHandler(
   };
 }
 
+/** The estimated memory of an open call, with its `Request` and its connection, but without its input. */
+const CALL_BYTES = { single: 24 << 10, stream: 32 << 10 };
+
 const NOT_GRPC = 'httpHandler cannot speak gRPC or gRPC-Web; use Connect, or serve gRPC with openGrpcServer';
 
 /**
  * Detects a request's protocol. `own` is quorate's native HTTP protocol.
  *
- * @param ownTypes - the content types of the server's codecs. For backward compatibility, they select the native
- *   protocol
+ * @param ownTypes - the content types of the server's codecs. They select the native protocol
  */
 function protocolOf(request: Request, ownTypes: ReadonlySet<string>): 'own' | 'connect' | 'grpc' {
   const { headers, method, url } = request;

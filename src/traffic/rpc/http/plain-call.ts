@@ -1,8 +1,10 @@
 import type { Cancel } from '../../../base/core/clock.ts';
 import { httpStatusOf } from '../../../base/core/error-meaning.ts';
-import { redirectWarnings, type Report } from '../../../base/core/report.ts';
+import type { Report } from '../../../base/core/report.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
 import { after } from '../../../base/waiting/index.ts';
 import { RequestError } from '../../../io/requests/request.ts';
+import { checkOrigin } from '../../http/cross-site.ts';
 import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.ts';
 import { streamsInput, streamsOutput } from '../contract.ts';
 import { cancelledError, notEncodable, toPublicError } from '../errors.ts';
@@ -74,6 +76,8 @@ export class PlainCall extends FetchCall {
       restoreAnnouncements({ service, method, metadata: this.metadata });
     const timeoutMs = parseTimeout(request.headers.get(TIMEOUT_HEADER));
     const type = contentTypeOf(request);
+    // A page of another origin needs no CORS preflight for a request without a content type.
+    if (type === undefined) checkOrigin(request);
     const supported = streamsInput(stream) ? new Map([[LINES_TYPE, codecs.get(JSON_TYPE)!]]) : codecs;
     const input = supported.get(type ?? JSON_TYPE)?.input;
     if (input === undefined) throw unsupportedTypeError(type ?? 'none', supported.keys());
@@ -120,14 +124,14 @@ export class PlainCall extends FetchCall {
 
   protected override encode(value: unknown): Uint8Array {
     const { output } = this.codecs;
-    if (streamsOutput(this.kind))
-      return encodeLine({ result: mappingOf(output).toJson(value) ?? null }, this.#maxItemBytes);
+    const isItem = streamsOutput(this.kind);
     try {
+      if (isItem) return encodeLine({ result: mappingOf(output).toJson(value) ?? null }, this.#maxItemBytes);
       const { type, bytes } = writeValue(value, this.type, output);
       this.type = type;
       return bytes;
     } catch (cause) {
-      throw notEncodable(this.type, cause);
+      throw isItem && isQuorateError(cause, 'too-large') ? cause : notEncodable(this.type, cause);
     }
   }
 
@@ -140,20 +144,18 @@ export class PlainCall extends FetchCall {
   override sendAll(items: AsyncIterable<unknown> | Iterable<unknown>, report?: Report): Promise<void> {
     this.#maxItemBytes = maxItemBytesOf(this.request);
     const sending = super.sendAll(items, report); // runs a generator up to its first `await`, so it can set headers
-    if (this.output === undefined && !this.isEnded) this.respondStream(LINES_TYPE, this.#handlerHeaders());
+    try {
+      if (this.output === undefined && !this.isEnded) this.respondStream(LINES_TYPE, this.#handlerHeaders());
+    } catch (error) {
+      this.fail(error);
+    }
     this.#scheduleKeepAlive();
     return sending.finally(() => this.#stopKeepAlive!());
   }
 
-  protected override warnOfLateHeaders(sent: Metadata): void {
-    if (this.settings.answerHeaders) super.warnOfLateHeaders(sent);
-  }
-
-  /** Compatibility: invalid headers do not fail a call in this protocol. */
-  #handlerHeaders(): HeaderList {
-    const { headers } = this.answerMetadata;
-    if (!this.settings.answerHeaders || Object.keys(headers).length === 0) return [];
-    return redirectWarnings(this.server.warnOnce, () => headerListOf(validOrEmpty(headers)));
+  /** @throws RequestError with code `internal` for a header that is not valid */
+  #handlerHeaders(headers = this.answerMetadata.headers): HeaderList {
+    return Object.keys(headers).length === 0 ? [] : headerListOf(headers, this.server.warnOnce);
   }
 
   #scheduleKeepAlive(): void {
@@ -172,9 +174,16 @@ export class PlainCall extends FetchCall {
 
   protected sendError(error: unknown): void {
     const publicError = toPublicError(error);
-    if (this.output !== undefined) return this.finish(writeError(publicError, (body) => encodeLine({ error: body })));
+    if (this.output !== undefined)
+      return this.finish(writeError(publicError, this.server.warnOnce, (body) => encodeLine({ error: body })));
     const type = answerType(this.request, COMMON_CODECS);
-    const bytes = writeError(publicError, (body) => COMMON_CODECS.get(type)!.encode(body));
-    this.respondError(publicError, httpStatusOf(publicError), bytes, type, this.#handlerHeaders());
+    const bytes = writeError(publicError, this.server.warnOnce, (body) => COMMON_CODECS.get(type)!.encode(body));
+    this.respondError(
+      publicError,
+      httpStatusOf(publicError),
+      bytes,
+      type,
+      this.#handlerHeaders(validOrEmpty(this.answerMetadata.headers)),
+    );
   }
 }

@@ -1,18 +1,17 @@
 /**
- * The parts of `httpHandler` that its two protocols, native HTTP and Connect, share: routing by path, the limit on open
- * calls, and sending the response.
+ * The parts of `httpHandler` that its two protocols, native HTTP and Connect, share: routing by path, and sending
+ * the response.
  */
 import type { Cancel } from '../../../base/core/clock.ts';
 import { meaningOf } from '../../../base/core/error-meaning.ts';
 import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber } from '../../../base/core/options.ts';
 import { retryAfterOf } from '../../../base/core/reason.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
 import { onAbort, watchTimeout } from '../../../base/waiting/index.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.ts';
 import { nodeRequests, remoteAddressOf } from '../../http/node-requests.ts';
-import { cancelledError, tooManyCallsError } from '../errors.ts';
+import type { CallLimit } from '../call-limit.ts';
+import { cancelledError } from '../errors.ts';
 import type { HeaderList } from '../header-metadata.ts';
 import { IncomingCall, type ServerResources } from '../incoming-call.ts';
 import type { MessageLimits } from '../message-reader.ts';
@@ -50,43 +49,12 @@ const UNBUFFERED = { 'x-accel-buffering': 'no', 'cache-control': 'no-transform' 
  */
 const MAX_WHOLE_BYTES = 256 << 10;
 
-/** Without `maxCalls`, more open calls than this cause a warning. It equals the gRPC server's default limit. */
-const WARN_AT_CALLS = 10_000;
-
-/** Counts the open calls of an `httpHandler`. */
-export class CallLimit {
-  readonly #maxCalls: number;
-  readonly #options: LogOptions;
-  #shouldWarn: boolean;
-  #open = 0;
-
-  /** @throws InvalidOptionError */
-  constructor(options: LogOptions & { readonly maxCalls?: number }) {
-    const { maxCalls = Infinity } = options;
-    this.#maxCalls = maxCalls === Infinity ? maxCalls : checkNumber('maxCalls', maxCalls, { min: 1 });
-    this.#options = options;
-    this.#shouldWarn = options.maxCalls === undefined;
-  }
-
-  /** Counts a call until the returned function is called. @throws RequestError with code `overloaded` */
-  enter(): Cancel {
-    if (this.#open >= this.#maxCalls) throw tooManyCallsError(this.#maxCalls);
-    if (this.#shouldWarn && this.#open >= WARN_AT_CALLS) {
-      this.#shouldWarn = false;
-      warn(this.#options, 'overloaded', `httpHandler has over ${WARN_AT_CALLS} open calls and no limit; set maxCalls`);
-    }
-    this.#open++;
-    return () => void this.#open--;
-  }
-}
-
 /** The settings that all calls of an `httpHandler` share. */
 export interface HttpSettings extends ServerResources {
   readonly server: RpcServer;
   readonly prefix: string;
   readonly maxBodyBytes: number;
   readonly challenge: string;
-  readonly answerHeaders?: boolean;
   readonly calls: CallLimit;
 }
 
@@ -131,7 +99,7 @@ export abstract class FetchCall extends IncomingCall {
    * `overloaded` error can be encoded, but before reading the body.
    */
   protected admit(): void {
-    this.#releaseSlot = this.settings.calls.enter();
+    this.#releaseSlot = this.settings.calls.enter(this.kind !== 'none');
   }
 
   /** Expires the call after `timeoutMs`, or calls `onDisconnect` if the client disconnects. */

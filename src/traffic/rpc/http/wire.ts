@@ -6,7 +6,7 @@ import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.ts';
 import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
 import { markRefusal, refusalField, withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.ts';
-import { warnOnce } from '../../../base/core/report.ts';
+import type { WarnOnce } from '../../../base/core/report.ts';
 import { parseRetryAfter } from '../../../base/core/system.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.ts';
@@ -24,7 +24,7 @@ export interface ErrorBody {
 }
 
 /** Encodes an error. Omits the details if they cannot be encoded. */
-export function writeError<T>(error: QuorateError, write: (body: ErrorBody) => T): T {
+export function writeError<T>(error: QuorateError, warnOnce: WarnOnce, write: (body: ErrorBody) => T): T {
   const { code, outcome, details } = error as RequestError;
   const message = error.message.toWellFormed(); // a message that quotes truncated input may contain a lone surrogate
   const body = { code, message, outcome, retryAfterMs: retryAfterOf(error), ...refusalField(error) };
@@ -50,8 +50,7 @@ export function readError(value: unknown): RequestError | undefined {
 /**
  * Builds the error for a failed response. The body's outcome `failed` (no effect) covers only the last attempt, and a
  * proxy may have made others. So it is trusted only if the {@link ERROR_FIELD} header confirms it. If that header is
- * missing, as on cross-origin pages, it is trusted only for statuses that a gateway would not generate. Compatibility:
- * older servers do not send the header.
+ * missing, as on cross-origin pages, it is trusted only for statuses that a gateway would not generate.
  */
 export async function readErrorResponse(response: Response, clock: Clock): Promise<unknown> {
   const { status, headers, redirected } = response;
@@ -115,8 +114,8 @@ export function contentTypeOf({ headers }: Request | Response): string | undefin
 const NO_VALUE = '; value=null';
 
 /**
- * A content type parameter with which `httpClient` repeats that it reads parsed outputs. Gateways with an allow list
- * drop its other headers, and the client would then parse an output a second time.
+ * A content type parameter with which `httpClient` announces that it reads parsed outputs. Unlike a header, it passes
+ * the allow lists of gateways and of CORS policies.
  */
 export const READS_PARSED = '; quorate=parsed';
 

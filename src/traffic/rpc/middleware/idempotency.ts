@@ -88,7 +88,7 @@ export function idempotencyKeys(options: IdempotencyKeysOptions): Middleware<Cal
     const key = context.metadata['idempotency-key'];
     if (key === undefined || key === '') return next(input, context);
     const run = (): unknown => {
-      if (context.stream === 'none') context.setGracePeriod(GRACE_MS, 'always');
+      if (context.stream === 'none') context.setGracePeriod(GRACE_MS);
       // The signal may have aborted while the key was claimed. Failing before the handler frees the key for a retry.
       if (context.signal.aborted) throw abortErrorOf(context);
       return next(input, context);

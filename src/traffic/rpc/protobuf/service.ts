@@ -6,8 +6,10 @@ import { checkSchema } from '../../../base/core/standard-schema.ts';
 import { PROTOBUF_TYPE, type MethodCodecs } from '../codecs.ts';
 import {
   isReserved,
+  isUnchecked,
   method,
   type AnySchema,
+  type MessageSchema,
   type Method,
   type Methods,
   type ServiceDefinition,
@@ -115,8 +117,13 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
     if (options.methods !== undefined) checkMethod(`methods.${key}`, userMethod, stream);
     // Input from a remote caller is validated strictly, without type conversion.
     const exactInput = { ...protoCodecs.input, encode: (value: unknown) => writeMessage(types.input, value, 'peer') };
-    const input = createSchema(types.input, exactInput, decoded, userMethod?.input);
-    const output = createSchema(types.output, protoCodecs.output, decoded, userMethod?.output);
+    const input = createSchema(types.input, [exactInput], decoded, userMethod?.input);
+    const output = createSchema(
+      types.output,
+      [protoCodecs.output, protoCodecs.json!.output],
+      decoded,
+      userMethod?.output,
+    );
     const level = declaration.options?.['idempotency_level'];
     const idempotent = userMethod?.idempotent === true || level === 'IDEMPOTENT' || level === 'NO_SIDE_EFFECTS';
     methods[key] = method({ ...(userMethod as object), input, output, stream, idempotent });
@@ -177,18 +184,20 @@ function checkMethod(name: string, userMethod: Method | undefined, stream: Strea
  * A schema that normalises a value from another codec, such as MessagePack, to the form of a decoded Protobuf message,
  * and then applies the user's schema. It also implements Standard JSON Schema, describing the message's ProtoJSON.
  *
+ * @param codecs - the codecs that write the message, the binary one first
  * @param decoded - the values that are already normalised
  */
 function createSchema(
   type: MessageType,
-  codec: Codec,
+  codecs: readonly [Codec, ...Codec[]],
   decoded: WeakSet<object>,
   userSchema: AnySchema | undefined,
-): AnySchema {
-  const validate: AnySchema['~standard']['validate'] = (received) => {
+): MessageSchema {
+  const [codec] = codecs;
+  const validate = (received: unknown, isNormalised: boolean): ReturnType<AnySchema['~standard']['validate']> => {
     let value = received;
     try {
-      if (!decoded.has(value as object)) value = codec.decode(codec.encode(value ?? {}));
+      if (!isNormalised) value = codec.decode(codec.encode(value ?? {}));
     } catch (error) {
       return { issues: [{ message: reasonOf(error) }] };
     }
@@ -198,8 +207,10 @@ function createSchema(
   const standard = {
     version: 1,
     vendor: 'quorate',
-    validate,
+    validate: (value: unknown) => validate(value, decoded.has(value as object)),
     jsonSchema: { input: describe, output: describe },
   } as const;
-  return { '~standard': standard };
+  const ofHandler = { '~standard': { ...standard, validate: (value: unknown) => validate(value, false) } };
+  const hasUserSchema = userSchema !== undefined && !isUnchecked(userSchema);
+  return { '~standard': standard, message: { hasUserSchema, codecs, ofHandler } };
 }

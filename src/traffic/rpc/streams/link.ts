@@ -53,7 +53,8 @@ export class StreamLink implements ServedStreams {
   /** How many items were sent. */
   sent = 0;
   readonly #options: LinkOptions;
-  readonly #queue: { readonly item: unknown; readonly bytes: number }[] = [];
+  /** The unread items. They stay encoded, because their values can need far more memory than the window. */
+  readonly #queue: { readonly item: Uint8Array; readonly raw: boolean }[] = [];
   #receivedCount = 0;
   /** The total number of incoming items; `Infinity` until the stream ends. */
   #total = Infinity;
@@ -160,14 +161,9 @@ export class StreamLink implements ServedStreams {
           outcome: 'unknown',
         }),
       );
-    const bytes = ITEM_BYTES + item.length;
-    this.#peerCredit -= bytes;
+    this.#peerCredit -= ITEM_BYTES + item.length;
     this.#receivedCount++;
-    try {
-      this.#queue.push({ item: raw ? item : this.#options.codec.decode(item), bytes });
-    } catch (error) {
-      this.fail(withUnknownOutcome(error));
-    }
+    this.#queue.push({ item, raw });
     this.#wakeReader();
   }
 
@@ -187,18 +183,28 @@ export class StreamLink implements ServedStreams {
     this.#wakeReader();
   }
 
+  #decode(item: Uint8Array): unknown {
+    try {
+      return this.#options.codec.decode(item);
+    } catch (cause) {
+      const error = withUnknownOutcome(cause);
+      this.fail(error);
+      throw error;
+    }
+  }
+
   /** Yields the incoming items. Can be iterated only once. */
   async *[Symbol.asyncIterator](): AsyncGenerator<unknown, void, undefined> {
     for (let yielded = 0; yielded < this.#total;) {
       const next = this.#queue.shift();
       if (next !== undefined) {
         yielded++;
-        this.#consumedBytes += next.bytes;
+        this.#consumedBytes += ITEM_BYTES + next.item.length;
         if (this.#consumedBytes >= WINDOW / 2) {
           this.#grant(this.#consumedBytes);
           this.#consumedBytes = 0;
         }
-        yield next.item;
+        yield next.raw ? next.item : this.#decode(next.item);
       } else if (this.#failure !== null) {
         throw this.#failure.reason;
       } else {

@@ -10,8 +10,10 @@ import { onAbort } from '../../../base/waiting/index.ts';
 import { withLoopback } from '../../../io/requests/loopback.ts';
 import type { Requests } from '../../../io/requests/request.ts';
 import type { Attempt } from '../attempts.ts';
-import type { MethodCodecs } from '../codecs.ts';
-import { messagePack } from '../lone-surrogates.ts';
+import { messagePack, type MethodCodecs } from '../codecs.ts';
+import { notEncodable } from '../errors.ts';
+import { decodeInput } from '../input-decoding.ts';
+import { guardMessages } from '../transport-guard.ts';
 import type { CallBody } from '../wire.ts';
 import { QUEUE_FULL_RETRY_MS, StreamLink, WINDOW, type LinkOptions } from './link.ts';
 
@@ -48,12 +50,29 @@ function createItemLimit(
   };
 }
 
+function clientCodec({ input, output }: MethodCodecs): Codec {
+  return { encode: (item) => input.encode(item), decode: (bytes) => output.decode(bytes) };
+}
+
+function serverCodec({ input, output }: MethodCodecs = { input: messagePack, output: messagePack }): Codec {
+  return {
+    encode(item) {
+      try {
+        return output.encode(item);
+      } catch (cause) {
+        throw notEncodable('the codec', cause);
+      }
+    },
+    decode: (bytes) => decodeInput(input, bytes),
+  };
+}
+
 /**
  * The RPC streams of one transport. Each `StreamLink` is this side's end of one stream. A call can no longer be
  * retried once the server has accepted it.
  */
 export class Streams {
-  readonly #options: LinkOptions;
+  readonly #options: Omit<LinkOptions, 'codec'>;
   readonly #links = new Map<number, StreamLink>();
   readonly #ownId: NodeId;
   readonly stop: () => void;
@@ -62,12 +81,14 @@ export class Streams {
   /** @throws QuorateError with code `not-supported` when the transport does not keep messages in order */
   constructor(transport: Transport, clock: Clock) {
     // A call's response ends its stream, so it must not overtake the items.
-    const channel = withLoopback(transport.channel(CHANNEL, { orderedWith: 'rpc' }), transport.id, clock);
+    const peerChannel = transport.channel(CHANNEL, { orderedWith: 'rpc' });
+    guardMessages(peerChannel);
+    const channel = withLoopback(peerChannel, transport.id, clock);
     if (!channel.supports.ordered) {
       throw new QuorateError('not-supported', 'streams need a transport that keeps the order of messages, such as TCP');
     }
     this.#ownId = transport.id;
-    this.#options = { channel, clock, codec: messagePack, admits: createItemLimit(transport, clock, this.#links) };
+    this.#options = { channel, clock, admits: createItemLimit(transport, clock, this.#links) };
     this.stop = channel.listen({
       message: (from, message) => this.#receive(from, Object(message) as Record<string, unknown>),
     });
@@ -90,7 +111,7 @@ export class Streams {
   async request(requests: Requests, attempt: Attempt, body: CallBody, codecs?: MethodCodecs): Promise<unknown> {
     const { to, input, call } = attempt;
     const [kind, onItems] = [call.stream, call.reader?.onItems];
-    const linkOptions = this.#optionsWith(codecs?.input, codecs?.output);
+    const linkOptions = { ...this.#options, codec: codecs === undefined ? messagePack : clientCodec(codecs) };
     const link = this.#add(
       new StreamLink(this.#nextId++, to, linkOptions, { allowed: onItems === undefined ? 0 : WINDOW }),
     );
@@ -136,14 +157,8 @@ export class Streams {
     const { id, window } = Object(stream) as Readonly<Record<string, unknown>>;
     if (!isCount(id) || !isCount(window) || this.#links.has(this.#localId(from, id)))
       throw new MalformedError('the call has an invalid stream id or window');
-    const options = this.#optionsWith(codecs?.output, codecs?.input);
+    const options = { ...this.#options, codec: serverCodec(codecs) };
     return this.#add(new StreamLink(this.#localId(from, id), from, options, { credit: window }));
-  }
-
-  #optionsWith(sent: Codec | undefined, received: Codec | undefined): LinkOptions {
-    if (sent === undefined || received === undefined) return this.#options;
-    const codec: Codec = { encode: (value) => sent.encode(value), decode: (bytes) => received.decode(bytes) };
-    return { ...this.#options, codec };
   }
 
   #add(link: StreamLink): StreamLink {

@@ -12,7 +12,7 @@ const methods = {
   hello: method({ input: type<string>(), output: type<string>() }),
   ticks: method({ output: type<string>(), stream: 'server' }),
 };
-const greeter = defineService('greeter', methods, { parseOutput: 'server' });
+const greeter = defineService('greeter', methods);
 const service = implement(greeter, {
   hello: (name) => `Hello ${name}`,
   ticks: (_, { signal }) => setInterval(1000, 'tick', { signal }),

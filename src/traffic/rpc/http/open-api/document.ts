@@ -28,7 +28,7 @@ export interface OpenApiOptions {
   /**
    * Converts a schema to the JSON Schema (draft 2020-12) of the values that it accepts. Return `undefined` to use the
    * default conversion, or `{}` to allow any value. The argument `name` identifies the schema, for example
-   * `stock.reserve.input`. For an output with `parseOutput: 'server'`, describe the schema's result instead.
+   * `stock.reserve.input`. For an output, describe the schema's result instead.
    *
    * @defaultValue a conversion through the Standard JSON Schema interface, which zod 4 supports
    */
@@ -79,15 +79,11 @@ export function openApiOf(
     }
   };
   const paths: OpenApiObject = {};
-  for (const { name: service, methods, codec, parseOutput } of checkList('services', services, 'services').map(
-    definitionOf,
-  )) {
+  for (const { name: service, methods, codec } of checkList('services', services, 'services').map(definitionOf)) {
     for (const [name, method] of Object.entries(methods)) {
       const input = method.input === NO_INPUT ? undefined : describe(method.input, `${service}.${name}.input`);
       const output =
-        method.output === NO_OUTPUT
-          ? { type: 'null' }
-          : describe(method.output, `${service}.${name}.output`, parseOutput === 'server');
+        method.output === NO_OUTPUT ? { type: 'null' } : describe(method.output, `${service}.${name}.output`, true);
       const described = { service, name, method, input, output };
       const protobuf = codec?.of(service, name);
       const path = `${prefix}/${protobuf?.path ?? `${service}/${name}`}`;
