@@ -12,6 +12,7 @@ import type { CallMemory } from './call-memory.ts';
 import { encodeMessage, type MethodCodecs } from './codecs.ts';
 import type { StreamKind } from './contract.ts';
 import { cancelledError, isCallError, markIncomingError } from './errors.ts';
+import { withoutAnnouncements } from './exact-wire.ts';
 import { parseMetadata, type AnswerMetadata, type Metadata } from './metadata.ts';
 import type { Call, CallEndListener, ObservableCall } from './middleware.ts';
 import type { OpenCalls } from './open-calls.ts';
@@ -157,6 +158,7 @@ export class ServedCall implements CallContext, ObservableCall {
   /** The memory that is reserved for the input, or for the last item of the input stream. */
   #inputBytes = 0;
   #metadata: Metadata | null = null;
+  #asArrived: Call | null = null;
   #controller: AbortController | null = null;
   #unwatch: (() => void) | null = null;
   #observers: CallEndListener[] | null = null;
@@ -233,8 +235,17 @@ export class ServedCall implements CallContext, ObservableCall {
   }
 
   get metadata(): Metadata {
+    return (this.#metadata ??= withoutAnnouncements(this.asArrived.metadata));
+  }
+
+  /** The call with all the metadata that its client has sent. */
+  get asArrived(): Call {
     const { metadata } = this.#call;
-    return (this.#metadata ??= typeof metadata === 'string' ? parseMetadata(metadata) : metadata);
+    return (this.#asArrived ??= {
+      service: this.service,
+      method: this.method,
+      metadata: typeof metadata === 'string' ? parseMetadata(metadata) : metadata,
+    });
   }
 
   /** The codec of the output, unless the transport encodes it. */

@@ -5,6 +5,7 @@
  * metadata; other clients get `null`. A wrapper also marks an output that the server has already parsed with its
  * schema, so that the client does not parse it again.
  */
+import type { Metadata } from './metadata.ts';
 import type { Call } from './middleware.ts';
 
 /** The metadata key, and the only key of a wrapper. */
@@ -12,7 +13,7 @@ const EXACT_MARKER_KEY = 'quorate-exact';
 
 /**
  * Builds the metadata value with which a client announces support for wrappers. It names the method, so that it has no
- * effect if a handler forwards its metadata to a different method.
+ * effect if a gateway forwards its metadata to a different method.
  */
 function announcement({ service, method }: Call, hasInput: boolean): string {
   return `${service}/${method}${hasInput ? '' : ';no-input'}`;
@@ -24,9 +25,11 @@ export function announceWrapperSupport(call: Call, input: unknown): void {
   call.metadata[EXACT_MARKER_KEY] = input === undefined ? announcement(call, false) : value;
 }
 
-/** Whether a metadata entry belongs to that announcement. */
-export function isAnnouncement(name: string): boolean {
-  return name === EXACT_MARKER_KEY || name === PARSED_KEY;
+/** Returns metadata without that announcement. Handlers do not see it, so they cannot forward it for another client. */
+export function withoutAnnouncements(metadata: Metadata): Metadata {
+  if (!(EXACT_MARKER_KEY in metadata || PARSED_KEY in metadata)) return metadata;
+  const { [EXACT_MARKER_KEY]: _exact, [PARSED_KEY]: _parsed, ...rest } = metadata;
+  return rest;
 }
 
 /** Whether the client has announced that its input is `undefined`. */
@@ -67,9 +70,9 @@ export function isParsedWrapper(response: unknown): boolean {
  * Turns `undefined` into an empty wrapper, if the client supports wrappers. An output that happens to look like a
  * wrapper is escaped by wrapping it too.
  */
-export function wrapOutput(output: unknown, call: Call): unknown {
+export function wrapOutput(output: unknown, call: { readonly asArrived: Call }): unknown {
   if (output !== undefined && !isWrapper(output)) return output;
-  if (!acceptsWrappers(call)) return output;
+  if (!acceptsWrappers(call.asArrived)) return output;
   return { [EXACT_MARKER_KEY]: output === undefined ? [] : [output] };
 }
 

@@ -55,7 +55,7 @@ function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCall): unk
   const codec = call.outputCodec ?? messagePack;
   const isJson = isPlainJson(codec);
   const isSchemaless = isJson || codec === messagePack;
-  if (isSchemaless && acceptsParsed(call)) {
+  if (isSchemaless && acceptsParsed(call.asArrived)) {
     try {
       const message = packTypes(parsed === undefined ? {} : { output: parsed }, isJson);
       // Use the wrapper only if needed. A gateway may have forwarded its own caller's announcement of support, without
@@ -68,12 +68,12 @@ function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCall): unk
   }
   if (isUnchecked(schema)) return wrapOutput(parsed, call);
   const sent = isSchemaless ? asReceived(parsed, isJson) : parsed;
-  if (call.metadata[PARSED_KEY] === 'plain' || (call.isForeign && !acceptsWrappers(call)))
+  if (call.asArrived.metadata[PARSED_KEY] === 'plain' || (call.isForeign && !acceptsWrappers(call.asArrived)))
     return wrapOutput(sent, call);
   return Promise.allSettled([isSafeToParseAgain(schema, sent, parsed, isSchemaless ? undefined : codec)]).then(
     ([check]) => {
       const isSafe = check.status === 'fulfilled' && check.value; // a transform may throw on its own result
-      if (isSafe || (!acceptsWrappers(call) && call.tryLabelAsParsed())) return wrapOutput(sent, call);
+      if (isSafe || (!acceptsWrappers(call.asArrived) && call.tryLabelAsParsed())) return wrapOutput(sent, call);
       const remedy = `move the transform to the caller, or send ${PARSED_KEY}: plain if the client does not parse outputs`;
       throw new RequestError('invalid-output', `the client would transform the output a second time; ${remedy}`, {
         outcome: 'unknown',

@@ -169,10 +169,14 @@ function withOutputSteps(
   }
   const composed = compose(middleware, withValidation(method, parsing));
   // The output of a stream is only the number of items sent. The items themselves are formatted above.
-  const finish = isStream ? wrapOutput : format;
+  const formatResult = isStream ? wrapOutput : format;
+  const finish = (output: unknown, call: ServedCall): unknown => {
+    if (output === undefined && middleware.length > 0) call.warnIfOutputLost();
+    return formatResult(output, call);
+  };
   return (input, context) => {
     const call = asServedCall(context);
-    const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(call));
+    const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(call.asArrived));
     call.parseOutput = parse;
     const output = composed(isUndefined ? undefined : input, call);
     return isPromise(output) ? Promise.resolve(output).then((value) => finish(value, call)) : finish(output, call);

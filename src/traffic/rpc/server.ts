@@ -348,7 +348,6 @@ export class RpcServer implements AsyncDisposable {
   }
 
   #deliver(deliver: Deliver, output: unknown, call: ArrivedCall, context: ServedCall): unknown {
-    if (output === undefined && this.middleware.length > 0) context.warnIfOutputLost();
     context.releaseInput();
     context.returned = undefined; // release the output, so that a slow reader does not retain it
     let delivered: unknown;

@@ -43,9 +43,8 @@ const { root } = protobuf.parse('service S {}');
 
 export default {
   'quorate/rpc': {
-    plain: `DURATIONS_MS answerMetadata authentication implement jsonCodec sendHeaders setCookie type`,
+    plain: `DURATIONS_MS answerMetadata authentication defineService implement jsonCodec sendHeaders setCookie type`,
     rows: {
-      defineService: { make: (more) => rpc.defineService('service', {}, more) },
       callMetrics: { make: (more) => rpc.callMetrics(more) },
       idempotencyKeys: { make: (more) => rpc.idempotencyKeys({ store: memoryStore(), owner: () => 'ann', ...more }) },
       limited: { make: (more) => rpc.limited({ run: failingHandler }, more) },

@@ -22,11 +22,7 @@ import { freePorts } from '../process/free-ports.ts';
 import type { Deployment, Instance, World } from './deployment.ts';
 import { describeLifecycle } from './scenarios.ts';
 
-const shop = defineService(
-  'shop',
-  { pay: method({ input: type<number>(), output: type<{ charge: number }>() }) },
-  { exact: true },
-);
+const shop = defineService('shop', { pay: method({ input: type<number>(), output: type<{ charge: number }>() }) });
 const [host, log] = ['127.0.0.1', () => {}];
 type Close = () => unknown;
 type Servers = AsyncIterable<string[]>;

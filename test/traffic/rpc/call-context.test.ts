@@ -4,6 +4,7 @@ import { defineService, implement, method, type } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
 import { sleepInBackground } from '../../../src/base/waiting/index.ts';
 import { ServedCall } from '../../../src/traffic/rpc/call-context.ts';
+import { CallMemory } from '../../../src/traffic/rpc/call-memory.ts';
 import { OpenCalls } from '../../../src/traffic/rpc/open-calls.ts';
 import { mathScene } from './math-service.ts';
 import { Scene } from './scene.ts';
@@ -13,13 +14,12 @@ function setUp(timeoutMs = 70) {
   const caller = new AbortController();
   const signals = new OpenCalls<ServedCall>(clock);
   const arrived = { from: 'ann', metadata: 'a:1:2\n', timeoutMs, caller };
-  const call = new ServedCall(
-    { service: 's', method: 'm', stream: 'none' },
-    arrived,
+  const call = new ServedCall({ service: 's', method: 'm', stream: 'none', hasInputSchema: false }, arrived, {
     signals,
-    () => {},
-    () => {},
-  );
+    memory: new CallMemory(),
+    report() {},
+    warnOnce() {},
+  });
   return { clock, caller, signals, call };
 }
 
@@ -121,53 +121,27 @@ describe('the signal of a handler', () => {
 });
 
 describe("a handler's grace period", () => {
-  it.each([
-    [10_000, 249, false],
-    [10_000, 250, true],
-    [400, 99, false],
-    [400, 100, true],
-  ])(
-    'is skipped if the caller cancels well before the deadline (timeout: %i ms, early by: %i ms, skipped: %s)',
-    (timeoutMs, earlyMs, isSkipped) => {
-      const { clock, caller, call } = setUp(timeoutMs);
-      call.setGracePeriod(1000, 'after-timeout');
-      clock.advance(timeoutMs - earlyMs);
-      caller.abort();
-      expect(call.signal.aborted).toBe(isSkipped);
-      call.end('ok', undefined);
-    },
-  );
-
-  it('does not apply to an early cancellation if the signal is first read after the deadline', () => {
+  it('survives an early cancellation', () => {
     const { clock, caller, call } = setUp();
-    call.setGracePeriod(1000, 'after-timeout');
-    caller.abort();
-    clock.advance(100);
-    expect(call.signal.aborted).toBe(true);
-  });
-
-  it('in the mode `always` survives an early cancellation and a closing server', () => {
-    const { clock, caller, call } = setUp();
-    call.setGracePeriod(1000, 'always');
+    call.setGracePeriod(1000);
     const { signal } = call;
     caller.abort();
-    call.onServerClose();
     clock.advance(999);
     expect(signal.aborted).toBe(false);
     clock.advance(1);
     expect(signal.aborted).toBe(true);
   });
 
-  it('in the mode `always` is included in `timeLeftMs`, but does not delay `isAbandoned`', () => {
+  it('is included in `timeLeftMs`, but does not delay `isAbandoned`', () => {
     const { clock, call } = setUp();
-    call.setGracePeriod(1000, 'always');
+    call.setGracePeriod(1000);
     clock.advance(100);
     expect([call.timeLeftMs, call.isAbandoned]).toEqual([970, true]);
   });
 
   it('leaves no timer when a call ends after both a cancellation and its deadline', () => {
     const { clock, caller, call } = setUp();
-    call.setGracePeriod(1000, 'always');
+    call.setGracePeriod(1000);
     const { signal } = call;
     caller.abort();
     clock.advance(100);
@@ -177,28 +151,9 @@ describe("a handler's grace period", () => {
   });
 });
 
-it('a closing server lets a call with a grace period run until its deadline, and no longer', () => {
-  const { clock, call } = setUp();
-  call.setGracePeriod(1000, 'after-timeout');
-  call.onServerClose();
-  clock.advance(69);
-  expect(call.signal.aborted).toBe(false);
-  clock.advance(3);
-  expect(call.signal.aborted).toBe(true);
-});
-
-it('a signal that was read before a grace period was granted still aborts', () => {
-  const { caller, call } = setUp();
-  const { signal } = call;
-  call.setGracePeriod(1000, 'after-timeout');
-  caller.abort();
-  expect(signal.aborted).toBe(true);
-  call.end('ok', undefined);
-});
-
 it('a signal first read during the grace period is aborted when the server has closed', () => {
   const { caller, signals, call } = setUp();
-  call.setGracePeriod(1000, 'always');
+  call.setGracePeriod(1000);
   caller.abort();
   const { signal } = call;
   signals.close((open) => open.abort('closed'));

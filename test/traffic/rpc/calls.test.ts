@@ -45,7 +45,7 @@ describe('a call', () => {
 
   it('needs no input when the method has none', async () => {
     const { time, client } = await scene();
-    expect(await time.settled(client.ping())).toBeNull();
+    expect(await time.settled(client.ping())).toBeUndefined();
   });
 
   it.each(['double', 'doubleLater'] as const)(
@@ -64,9 +64,9 @@ describe('a call', () => {
   it('has the outcome `unknown` if its output fails validation', async () => {
     const time = new Scene();
     const handlers = { double: () => 'x', doubleLater: () => 'x', say: () => '', ping: () => {} };
-    await time.server('server', implement(math, handlers));
+    await time.server('server', implement(math, handlers), { onError() {} });
     const client = (await time.client(['server'])).service(math);
-    expect(await time.rejection(client.double('1'))).toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
+    expect(await time.rejection(client.double('1'))).toMatchObject({ code: 'internal', outcome: 'unknown' });
   });
 
   it('fails with `unknown-method` and no effect if the server lacks the method', async () => {

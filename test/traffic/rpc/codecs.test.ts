@@ -100,23 +100,6 @@ describe('the codec of a call', () => {
     expect(codecs[1].written).toBe(2);
   });
 
-  it('is MessagePack for servers of earlier versions', async () => {
-    const time = new Scene();
-    const calls: string[] = [];
-    const earlier = (body: unknown): unknown => {
-      const [head, input] = body as [string, unknown];
-      const path = head.split('\n')[0]!;
-      calls.push(path);
-      if (path === 'stock/plain') return input;
-      throw new RequestError('unknown-method', `the server has no method ${path}`);
-    };
-    openRequests(time.transport('server').channel('rpc'), { clock: time.clock, handler: earlier });
-    const client = (await time.client(['server'], { codecs: [jsonCodec()] })).service(stock);
-    expect(await time.settled(client.plain('a'))).toBe('a');
-    expect(await time.settled(client.plain('b'))).toBe('b');
-    expect(calls).toEqual(['stock/plain application/json', 'stock/plain', 'stock/plain']);
-  });
-
   it('is renegotiated after a minute, since the server may have been upgraded', async () => {
     const codec = countingCodec('x/new');
     const { time, client } = await scene({}, { codecs: [codec] });

@@ -53,7 +53,7 @@ describe('authentication', () => {
       await expect(setUp([authentication<NonNullable<unknown>>(() => identity)]).order()).rejects.toMatchObject({
         code: 'unauthenticated',
       });
-      expect(warnings).toHaveLength(identity === '' || (await identity) === false ? 1 : 0);
+      expect(warnings).toHaveLength(0);
     },
   );
 

@@ -5,7 +5,7 @@ import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { protobufCodec } from '../../../src/entries/rpc.ts';
 import { json } from '../../../src/traffic/rpc/json.ts';
 import { decodeInput } from '../../../src/traffic/rpc/input-decoding.ts';
-import { messagePack } from '../../../src/traffic/rpc/lone-surrogates.ts';
+import { messagePack } from '../../../src/traffic/rpc/codecs.ts';
 import { scene } from './connect/scene.ts';
 import { protocols } from './protocols.ts';
 

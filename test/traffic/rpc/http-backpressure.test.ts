@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../src/entries/testing.ts';
 import { envelope } from '../../../src/traffic/rpc/envelopes.ts';
 import { ConnectCall } from '../../../src/traffic/rpc/http/connect/call.ts';
 import { PlainCall } from '../../../src/traffic/rpc/http/plain-call.ts';
-import { CallLimit } from '../../../src/traffic/rpc/http/serving.ts';
+import { CallLimit } from '../../../src/traffic/rpc/call-limit.ts';
 import { InputQuota, MessageMemory } from '../../../src/traffic/rpc/memory.ts';
 import { openBody, scene } from './connect/scene.ts';
 import { MemoryCalls } from './grpc/memory-calls.ts';
@@ -22,7 +22,7 @@ function setUp(Call: typeof PlainCall | typeof ConnectCall) {
   const report = vi.fn();
   const { server } = scene({ one, down: (bytes) => times(3, () => text(bytes)) }, {}, { clock, log() {} });
   const memory = new MessageMemory(clock, 4 * LARGE);
-  const calls = new CallLimit({});
+  const calls = new CallLimit(undefined, server.memory, { single: 0, stream: 0 });
   const settings = { server, prefix: '', maxBodyBytes: LARGE, challenge: 'Bearer', memory, report, calls };
   const send = (name: string, body: unknown, more = {}, signal?: AbortSignal) => {
     const headers = { 'content-type': 'application/json', ...more };

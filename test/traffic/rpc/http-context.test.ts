@@ -1,10 +1,18 @@
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
 import { resetWarnings } from '../../../src/base/core/report.ts';
-import { answerMetadata, defineService, implement, method, rpcServer, setCookie } from '../../../src/entries/rpc.ts';
+import {
+  answerMetadata,
+  defineService,
+  implement,
+  method,
+  RequestError,
+  rpcServer,
+  setCookie,
+} from '../../../src/entries/rpc.ts';
 import type { CallContext } from '../../../src/entries/rpc.ts';
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
-import { scene } from './connect/scene.ts';
+import { echo, scene } from './connect/scene.ts';
 
 const call = () => new Request('http://api/echo/one', { method: 'POST' });
 
@@ -18,7 +26,7 @@ it("gives the handler the second argument as the framework's request, or else th
   expect(seen[1]).toBe(request);
 });
 
-it.each(['one', 'down'])('by default, plain HTTP sends the cookies of `%s`, but no other header', async (name) => {
+it.each(['one', 'down'])('plain HTTP sends the cookies and headers of `%s`', async (name) => {
   resetWarnings();
   const log = vi.fn();
   const one = (_: unknown, context: CallContext) => {
@@ -27,20 +35,51 @@ it.each(['one', 'down'])('by default, plain HTTP sends the cookies of `%s`, but 
   };
   function* down(_: unknown, context: CallContext) {
     yield one(_, context);
-    answerMetadata(context).headers['late'] = 'b';
   }
   const { handler } = scene({ one, down }, {}, { log });
   const response = await handler(new Request(`http://api/echo/${name}`, { method: 'POST' }));
   await response.text();
-  expect([response.status, response.headers.get('served-by')]).toEqual([200, null]);
+  expect([response.status, response.headers.get('served-by')]).toEqual([200, 'a']);
   expect(response.headers.getSetCookie()).toEqual(['a=1']);
   expect(log).not.toHaveBeenCalled();
 });
 
-it('sends an output over plain HTTP even if a header is invalid', async () => {
-  const one = (_: unknown, context: CallContext) => (answerMetadata(context).headers['Bad'] = 'ok');
-  const { handler } = scene({ one }, { answerHeaders: true }, { log() {} });
-  expect(await (await handler(call())).json()).toBe('ok');
+describe.each(['one', 'down'])('an invalid header of `%s` over plain HTTP', (name) => {
+  it.each([undefined, new RequestError('sold-out', '')])('fails the call, and is reported once (%s)', async (error) => {
+    const one = (_: unknown, context: CallContext) => {
+      answerMetadata(context).headers['Bad'] = 'ok';
+      if (error) throw error;
+      return [1];
+    };
+    const { handler, errors } = scene({ one, down: one });
+    const response = await handler(new Request(`http://api/echo/${name}`, { method: 'POST' }));
+    expect([response.status, await response.json()]).toMatchObject([500, { code: 'internal' }]);
+    expect(errors.map(String)).toEqual([expect.stringContaining('a name in metadata')]);
+  });
+});
+
+it.each([
+  [{ 'sec-fetch-site': 'same-site' }, 0],
+  [{ origin: 'http://forum' }, 0],
+  [{ 'sec-fetch-site': 'same-origin' }, 1],
+  [{ origin: 'http://api' }, 1],
+  [{ 'sec-fetch-site': 'cross-site', 'content-type': 'application/json' }, 1], // passed a CORS preflight
+  [{}, 1],
+])('a POST without a body and with the headers %j runs its handler %i times', async (headers, runs) => {
+  const one = vi.fn();
+  const response = await scene({ one }).handler(new Request('http://api/echo/one', { method: 'POST', headers }));
+  expect([one.mock.calls.length, response.status]).toEqual([runs, runs === 0 ? 403 : 200]);
+});
+
+it('`httpClient` sends no header that a CORS policy must allow for parsed outputs', async () => {
+  const { handler } = scene({ one: () => new Date(5) });
+  const names: string[] = [];
+  const fetch = (path: unknown, init?: RequestInit) => {
+    names.push(...new Headers(init!.headers).keys());
+    return handler(new Request(`http://api${path as string}`, init));
+  };
+  expect(await httpClient({ fetch }).service(echo).one(1)).toEqual(new Date(5));
+  expect(names).toEqual(['accept', 'content-type', 'timeout-ms']);
 });
 
 it('transforms an output once behind a gateway that forwards only the content type', async () => {

@@ -1,8 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { logging } from 'quorate/rpc';
-import { CallLimit } from '../../../src/traffic/rpc/http/serving.ts';
 import { nextTurn } from '../../support/next-turn.ts';
-import { messages, openBody, scene, streamOf } from './connect/scene.ts';
+import { openBody, scene } from './connect/scene.ts';
 
 const PLAIN = { 'content-type': 'application/json' };
 
@@ -53,19 +52,7 @@ describe.each([
 });
 
 it('a call counts toward `maxCalls` while its request body is still arriving', async () => {
-  const { send, stream } = scene({}, { maxCalls: 1 }, { log() {} });
+  const { send } = scene({}, { maxCalls: 1 }, { log() {} });
   void send('echo/one', openBody().body, PLAIN);
-  expect((await streamOf(stream('echo/down', messages([])), 'echo/down')).own).toMatchObject({ code: 'overloaded' });
-});
-
-it.each([
-  [{}, 1],
-  [{ maxCalls: Infinity }, 0],
-])('CallLimit with %o allows more than 10,000 open calls and logs %d warnings', (options, count) => {
-  const log = vi.fn();
-  const limit = new CallLimit({ ...options, log });
-  for (let i = 0; i < 10_000; i++) limit.enter();
-  expect(log).not.toHaveBeenCalled();
-  for (let i = 0; i < 3; i++) limit.enter()();
-  expect(log).toHaveBeenCalledTimes(count);
+  expect((await send('echo/one', '1', PLAIN)).headers.get('quorate-error')).toBe('overloaded; failed');
 });

@@ -7,7 +7,7 @@ const LARGEST = Buffer.alloc(8 << 20);
 /** Creates a server with `stalled` unfinished uploads of 8 MiB each. */
 function setUp(stalled: number) {
   const clock = new VirtualClock();
-  const server = scene({ one: (bytes) => bytes }, {}, { clock, log() {} });
+  const server = scene({ one: (bytes) => bytes }, { maxBodyBytes: 8 << 20 }, { clock, log() {} });
   const results: unknown[] = [];
   const send = (bytes: number, ends: boolean): void => {
     const body = new ReadableStream<Uint8Array>({

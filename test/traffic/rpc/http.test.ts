@@ -147,7 +147,7 @@ describe('httpClient', () => {
     async (type) => {
       const fetch = (path: unknown, init?: RequestInit): Promise<Response> =>
         unencodableHandler(new Request(`http://api${path as string}`, init));
-      const error = { code: 'internal', outcome: 'unknown', message: expect.stringContaining('bigint') as string };
+      const error = { code: 'internal', outcome: 'unknown', message: expect.not.stringContaining('bigint') as string };
       await expect(httpClient({ fetch, type }).service(stock).count()).rejects.toMatchObject(error);
     },
   );

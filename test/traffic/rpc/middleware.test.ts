@@ -168,7 +168,6 @@ describe('callMetrics', () => {
 
 describe('authentication', () => {
   const users = authentication(({ metadata }) => {
-    if (metadata.authorization === 'broken') throw new Error('password');
     return metadata.authorization === 'a' ? { name: 'Ada' } : null;
   });
 
@@ -177,7 +176,7 @@ describe('authentication', () => {
     expect(await time.settled(client.say('', { metadata: { authorization: 'a' } }))).toBe('Ada');
   });
 
-  it.each([undefined, 'b', 'broken'])(
+  it.each([undefined, 'b'])(
     'refuses an unauthenticated call before the handler runs (authorization: %s)',
     async (authorization) => {
       const { time, client } = await scene([users], () => expect.unreachable());
@@ -224,10 +223,13 @@ describe('asynchronous authentication', () => {
   it.each([
     [{ user: 'ada' }, 'ada'],
     [{}, 'unauthenticated'],
-    [{ user: 'broken' }, 'unauthenticated'],
+    [{ user: 'broken' }, 'internal'],
     [{ user: 'banned' }, 'permission-denied'],
   ])('a call with the metadata %j results in %s', async (metadata, expected) => {
-    const { time, echo } = await mathScene({ echo: (_, context) => users.of(context) }, { middleware: [users] });
+    const { time, echo } = await mathScene(
+      { echo: (_, context) => users.of(context) },
+      { middleware: [users], onError() {} },
+    );
     expect(await time.settled(echo(1, { metadata }).catch((error: RequestError) => error.code))).toBe(expected);
   });
 

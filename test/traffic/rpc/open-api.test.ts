@@ -15,7 +15,7 @@ const Tree = z.object({
 });
 
 const shop = defineService('shop', {
-  order: method({ input: z.object({ count: z.number().default(1) }), output: z.string().transform(Number) }),
+  order: method({ input: z.object({ count: z.number().default(1) }), output: z.string() }),
   ping: method({ idempotent: true }),
   plant: method({ input: Tree, output: z.object({ trees: z.array(Tree) }) }),
   count: method({ input: z.number(), output: z.number(), stream: 'server' }),

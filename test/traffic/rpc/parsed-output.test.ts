@@ -1,5 +1,5 @@
 import protobuf from 'protobufjs';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import {
@@ -10,15 +10,19 @@ import {
   protobufCodec,
   rpcServer,
   type,
+  type CallCodec,
   type RpcServer,
   type RpcServerOptions,
-  type ServiceOptions,
 } from '../../../src/entries/rpc.ts';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
 import { httpClient, httpHandler, openApiOf } from '../../../src/entries/rpc/http.ts';
+import { messagePack } from '../../../src/traffic/rpc/codecs.ts';
 import { TRANSPORTS } from './promises/transports.ts';
 
-const PARSED = { parseOutput: 'server' } as const;
+/** With its own codec, a client cannot read wrappers, so it parses each output again. */
+const codec = { type: 'application/msgpack', of: () => ({ input: messagePack, output: messagePack }) };
+/** The same over JSON, to which `httpClient` falls back. */
+const unknownCodec = { ...codec, type: 'application/x-unknown' };
 const Card = z.object({
   number: z.string().transform((all) => `*${all.slice(-2)}`),
   amount: z.number().transform((cents) => cents / 100),
@@ -38,8 +42,8 @@ const methods = {
   url: method({ output: z.string().transform((text) => new URL(text)) }),
 };
 
-function serve(contract: ServiceOptions, options: Partial<RpcServerOptions> = {}): RpcServer {
-  const shop = implement(defineService('s', methods, contract), {
+function serve(options: Partial<RpcServerOptions> = {}): RpcServer {
+  const shop = implement(defineService('s', methods), {
     card: () => row,
     cards: () => [row, row],
     date: () => 5,
@@ -50,8 +54,8 @@ function serve(contract: ServiceOptions, options: Partial<RpcServerOptions> = {}
   return rpcServer({ services: [shop], log() {}, ...options });
 }
 
-async function connect(way: string, server: RpcServer, contract: ServiceOptions = PARSED) {
-  const service = defineService('s', methods, contract);
+async function connect(way: string, server: RpcServer, own: { codec?: CallCodec } = {}) {
+  const service = { ...defineService('s', methods), ...own };
   if (way !== 'gRPC') return (await TRANSPORTS[way]!.connect([server], {})).client.service(service);
   const grpc = await openGrpcServer(server, { listen: { host: '127.0.0.1', port: 0 } });
   const client = grpcClient({ servers: [grpc.address] });
@@ -63,49 +67,36 @@ async function post(server: RpcServer, name: string, headers: Record<string, str
   return (await httpHandler(server)(new Request(`http://localhost/s/${name}`, { method: 'POST', headers }))).json();
 }
 
-describe.each(['TCP', 'fetch', 'gRPC'])("`parseOutput: 'server'` over %s", (way) => {
-  it.each<ServiceOptions>([PARSED, { exact: true }, {}])(
-    "applies the output schema's transform exactly once if the server's service options are %j",
-    async (contract) => {
-      const client = await connect(way, serve(contract));
-      const cards = [await client.card()];
-      for await (const item of client.cards()) cards.push(item);
-      expect(cards).toEqual([card, card, card]);
-    },
-  );
+describe.each(['TCP', 'fetch', 'gRPC'])('outputs over %s', (way) => {
+  it("applies the output schema's transform exactly once", async () => {
+    const client = await connect(way, serve());
+    const cards = [await client.card()];
+    for await (const item of client.cards()) cards.push(item);
+    expect(cards).toEqual([card, card, card]);
+  });
 
   it('keeps the types of outputs', async () => {
-    const client = await connect(way, serve(PARSED));
+    const client = await connect(way, serve());
     expect(await Promise.all(values.map((_, index) => client.value(index)))).toStrictEqual(values);
   });
 
   it('refuses an invalid output, and a class instance', async () => {
-    const client = await connect(way, serve(PARSED));
+    const client = await connect(way, serve());
     for (const call of [client.invalid, client.url])
       await expect(call()).rejects.toMatchObject({ code: 'internal', outcome: 'unknown' });
   });
 
-  it.each([true, false])(
-    'a client that also parses outputs gets either the correct value or `invalid-output` (exact: %s)',
-    async (exact) => {
-      const client = await connect(way, serve(PARSED), { exact });
-      expect(await client.date()).toEqual(new Date(5));
-      await expect(client.card()).rejects.toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
-      await expect(client.cards().next()).rejects.toMatchObject({ code: 'invalid-output' });
-    },
-  );
+  it('a client that also parses outputs gets either the correct value or `invalid-output`', async () => {
+    const client = await connect(way, serve(), { codec });
+    expect(await client.date()).toEqual(new Date(5));
+    await expect(client.card()).rejects.toMatchObject({ code: 'invalid-output', outcome: 'unknown' });
+    await expect(client.cards().next()).rejects.toMatchObject({ code: 'invalid-output' });
+  });
 });
 
 it('a plain HTTP request gets the parsed output without a wrapper object', async () => {
   const headers = { accept: 'application/json', 'timeout-ms': '5000', 'quorate-parsed': 'plain' };
-  expect([await post(serve(PARSED), 'card'), await post(serve(PARSED), 'card', headers)]).toEqual([card, card]);
-});
-
-it('an exact service warns once when it sends an unparsed output', async () => {
-  const log = vi.fn();
-  const server = serve({ exact: true }, { log });
-  for (const name of ['value', 'card', 'card']) await post(server, name);
-  expect(log).toHaveBeenCalledOnce();
+  expect([await post(serve(), 'card'), await post(serve(), 'card', headers)]).toEqual([card, card]);
 });
 
 describe('a stored idempotency key', () => {
@@ -116,22 +107,15 @@ describe('a stored idempotency key', () => {
     return store;
   }
 
-  it.each<[ServiceOptions, ServiceOptions, unknown]>([
-    [PARSED, PARSED, card],
-    [{}, PARSED, card],
-  ])(
-    'stored by a server with the options %j and replayed by a server with %j yields %j',
-    async (first, second, expected) => {
-      const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
-      await post(serve(first, { middleware }), 'card', keyed.metadata);
-      const client = await connect('fetch', serve(second, { middleware }));
-      expect(await client.card(undefined, keyed).catch(({ code }: { code: string }) => code)).toEqual(expected);
-    },
-  );
+  it('is replayed without a second transform', async () => {
+    const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
+    await post(serve({ middleware }), 'card', keyed.metadata);
+    expect(await (await connect('fetch', serve({ middleware }))).card(undefined, keyed)).toEqual(card);
+  });
 
   it('keeps the types of its output', async () => {
     const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
-    const client = await connect('fetch', serve(PARSED, { middleware }));
+    const client = await connect('fetch', serve({ middleware }));
     expect([await client.value(3, keyed), await client.value(3, keyed)]).toStrictEqual([typed, typed]);
   });
 });
@@ -139,11 +123,11 @@ describe('a stored idempotency key', () => {
 describe('an output that changes when it is parsed again', () => {
   function open(output: z.ZodType<unknown, string>, value: string) {
     const get = method({ output });
-    const services = [implement(defineService('s', { get }, PARSED), { get: () => value })];
+    const services = [implement(defineService('s', { get }), { get: () => value })];
     const server = rpcServer({ services });
     const fetch = (path: unknown, init?: RequestInit) =>
       httpHandler(server)(new Request(`http://localhost${String(path)}`, init));
-    return { server, client: httpClient({ fetch }).service(defineService('s', { get })) };
+    return { server, client: httpClient({ fetch }).service({ ...defineService('s', { get }), codec: unknownCodec }) };
   }
   const Decoded = z.string().transform(decodeURIComponent);
 
@@ -167,30 +151,25 @@ describe('an output that changes when it is parsed again', () => {
 });
 
 it('a gRPC client with its own user agent does not transform an output twice', async () => {
-  const client = await connect('gRPC', serve(PARSED), {});
+  const client = await connect('gRPC', serve(), { codec });
   const call = client.card(undefined, { metadata: { 'user-agent': 'shop/1' } });
   await expect(call).rejects.toMatchObject({ code: 'invalid-output' });
 });
 
-it('an exact client does not forward a request for parsed outputs', async () => {
-  const client = await connect('fetch', serve(PARSED), { exact: true });
-  expect(await client.value(1, { metadata: { 'quorate-parsed': 's/value' } })).toBeNull();
-});
-
-it('a server that parses outputs does not send the result of a method without an output', async () => {
-  const service = implement(defineService('s', { save: method() }, PARSED), { save: () => row as never });
+it('a server does not send the result of a method without an output', async () => {
+  const service = implement(defineService('s', { save: method() }), { save: () => row as never });
   expect(await post(rpcServer({ services: [service] }), 'save')).toBeNull();
 });
 
 it('OpenAPI describes the result of an output schema that the server applies', () => {
-  const service = defineService('s', { get: method({ output: z.stringbool() }) }, PARSED);
+  const service = defineService('s', { get: method({ output: z.stringbool() }) });
   const parsed = defineService('s', { get: method({ output: z.boolean() }) });
   const info = { title: 'Shop', version: '1' };
   expect(openApiOf([service], info)).toEqual(openApiOf([parsed], info));
 });
 
 it('a gateway that forwards the `quorate-parsed` header gets a `type<T>()` output without a wrapper object', async () => {
-  const service = implement(defineService('s', { get: method({ output: type<object>() }) }, PARSED), {
+  const service = implement(defineService('s', { get: method({ output: type<object>() }) }), {
     get: () => card,
   });
   const forwarded = { 'quorate-exact': 's/get', 'quorate-parsed': 's/get' };
@@ -199,7 +178,7 @@ it('a gateway that forwards the `quorate-parsed` header gets a `type<T>()` outpu
 
 it.each(['TCP', 'fetch'])('outputs of `type<T>()` keep their types over %s', async (way) => {
   const outputs = [...values, typed.image, typed.bytes];
-  const service = defineService('s', { get: method({ input: type<number>(), output: type<unknown>() }) }, PARSED);
+  const service = defineService('s', { get: method({ input: type<number>(), output: type<unknown>() }) });
   const server = rpcServer({ services: [implement(service, { get: (index) => outputs[index] })] });
   const client = (await TRANSPORTS[way]!.connect([server], {})).client.service(service);
   expect(await Promise.all(outputs.map((_, index) => client.get(index)))).toStrictEqual(outputs);
@@ -210,13 +189,13 @@ it('a Protobuf client does not transform the default of a field that the server 
     message User { string hash = 1; bool hasPassword = 2; }
     service S { rpc Get(User) returns (User); }`);
   const output = z.object({ hash: z.string() }).transform(({ hash }) => ({ hasPassword: hash !== '' }));
-  const [service, codecs] = [defineService('s', { get: method({ output }) }, PARSED), [protobufCodec(root)]];
+  const [service, codecs] = [defineService('s', { get: method({ output }) }), [protobufCodec(root)]];
   const handle = httpHandler(rpcServer({ services: [implement(service, { get: () => ({ hash: 'x' }) })], codecs }));
   const fetch = (path: unknown, init?: RequestInit) => handle(new Request(`http://localhost${String(path)}`, init));
   await expect(httpClient({ fetch, codecs }).service(service).get()).rejects.toMatchObject({ code: 'invalid-output' });
 });
 
 it('a client that also parses outputs gets a date as a string if the schema does not convert the value', async () => {
-  const client = await connect('fetch', serve(PARSED), {});
+  const client = await connect('fetch', serve(), { codec });
   expect(await client.value(2)).toBe(new Date(1).toJSON());
 });

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { markCallResult } from '../../../src/base/core/outcome.ts';
+import { markCallResult, markCommandRefusal } from '../../../src/base/core/outcome.ts';
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import { ClosedError, httpStatusOf, QuorateError, TimeoutError } from '../../../src/entries/core.ts';
 import { openRequests } from '../../../src/entries/host.ts';
@@ -36,6 +36,10 @@ const errorOf = (call: Promise<unknown>) =>
     (error: unknown) => error as RequestError,
   );
 
+/** The refusal of a state's command. */
+const refusedCommand = () =>
+  Promise.reject(markCommandRefusal(new RequestError('sold-out', 'none is left', { details: { left: 0 } })));
+
 /** A nested request that its peer refuses. */
 async function refusedRequest(): Promise<never> {
   const network = new MemoryNetwork();
@@ -65,16 +69,23 @@ async function start(protocol: string, buy: () => Promise<never>, options: Parti
 }
 
 describe.each(['TCP', 'fetch', 'gRPC'])('over %s', (protocol) => {
-  it('a passed-on refusal is unknown, keeps its details and status, and is not retried by a policy', async () => {
-    const { buy, handler, reported } = await start(protocol, refusedRequest);
+  it("a state's refusal is unknown, keeps its details and status, and is not retried by a policy", async () => {
+    const { buy, handler, reported } = await start(protocol, refusedCommand);
     const error = await errorOf(new Retry({ idempotent: true, backoffMs: 0 }).run(() => buy()));
     expect(error).toMatchObject({ code: 'sold-out', outcome: 'unknown', details: { left: 0 } });
     expect([httpStatusOf(error), handler.mock.calls.length, reported()]).toEqual([422, 1, []]);
   });
 
-  it('a passed-on refusal keeps its message, and is not reported', async () => {
-    const { buy, reported } = await start(protocol, refusedRequest);
+  it("a state's refusal keeps its message, and is not reported", async () => {
+    const { buy, reported } = await start(protocol, refusedCommand);
     expect([(await errorOf(buy())).message, reported()]).toEqual(['none is left', []]);
+  });
+
+  it("a peer's refusal keeps its code and status, but not its message or details", async () => {
+    const { buy, reported } = await start(protocol, refusedRequest);
+    const error = await errorOf(buy());
+    expect([error.code, httpStatusOf(error), error.details]).toEqual(['sold-out', 422, undefined]);
+    expect([error.message.includes('none'), reported()]).toEqual([false, ['none is left']]);
   });
 
   it("hides and reports the message of a nested server's outage", async () => {
@@ -148,9 +159,9 @@ describe('an RPC server', () => {
     new RequestError('cancelled', 'none is left'),
     new RequestError('not-found', 'none is left', { outcome: 'unknown' }),
     new RequestError('dependency-failed', 'none is left', { outcome: 'unknown', details: { code: 'sold-out' } }),
-  ])('sends the message of the nested refusal $code, and does not report it', async (error) => {
+  ])('hides and reports the nested refusal $code', async (error) => {
     const { buy, reported } = await start('TCP', passOn(error));
-    expect([(await errorOf(buy())).message.includes('none is left'), reported()]).toEqual([true, []]);
+    expect([(await errorOf(buy())).message.includes('none is left'), reported()]).toEqual([false, ['none is left']]);
   });
 
   it('does not let a client repeat a handler that passes on `not-owner`', async () => {
@@ -198,7 +209,7 @@ describe('an RPC server', () => {
 
   it('keeps an idempotency key after a passed-on refusal, and replays the refusal', async () => {
     const middleware = [idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })];
-    const { buy, handler } = await start('TCP', refusedRequest, { middleware });
+    const { buy, handler } = await start('TCP', refusedCommand, { middleware });
     const call = () => errorOf(buy(undefined, { metadata: { 'idempotency-key': 'order-7' } }));
     for (const error of [await call(), await call()]) {
       expect([error.code, error.outcome, httpStatusOf(error)]).toEqual(['sold-out', 'unknown', 422]);
@@ -233,9 +244,7 @@ describe('the response to a passed-on refusal', () => {
   });
 
   it.each([
-    ['grpc-node-quorate', 'failed', new RequestError('sold-out', '')],
-    ['grpc-node-quorate', 'unknown', new RequestError('overloaded', '')], // its version 1.0.0 would retry this
-    ['grpc-node-quorate', 'unknown', new RequestError('sold-out', '', { outcome: 'unknown' })],
+    ['grpc-node-quorate', 'unknown', new RequestError('sold-out', '')],
     ['grpc-go/1.60.0', 'unknown', new RequestError('sold-out', '')],
   ])('tells the gRPC client %s the outcome %s (%#)', async (agent, outcome, error) => {
     const server = serve(() => Promise.reject(markCallResult(error)));

@@ -187,7 +187,7 @@ describe.each(Object.entries(protocols))('%s', (name, open) => {
       await expect(client.one(1)).rejects.toMatchObject({ code: 'invalid-option' });
     });
 
-    it.runIf(hasHeaders)('sends an error without its invalid headers, and warns', async () => {
+    it.runIf(hasHeaders)('replaces an error whose headers are invalid, and reports that', async () => {
       resetWarnings();
       const { client, logged } = await serve({
         one(_, context) {
@@ -195,7 +195,7 @@ describe.each(Object.entries(protocols))('%s', (name, open) => {
           throw new RequestError('sold-out', 'no');
         },
       });
-      await expect(client.one(1)).rejects.toMatchObject({ code: 'sold-out' });
+      await expect(client.one(1)).rejects.toMatchObject({ code: 'internal', outcome: 'failed' });
       expect(JSON.stringify(logged)).toContain('metadata.bad');
     });
   });

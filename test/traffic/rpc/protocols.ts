@@ -28,7 +28,7 @@ const listen = { host: '127.0.0.1', port: 0 };
 async function transport(server: RpcServer, { maxCalls = 2048, maxBytes = 8 << 20 }: Limits): Promise<Connected> {
   const served = await openTcpTransport({ id: 'server', cluster: 'test', listen, maxFrameBytes: maxBytes });
   const calling = await openTcpTransport({ cluster: 'test', listen: null, maxFrameBytes: maxBytes });
-  server.listen(served, { maxCalls: 2 * maxCalls }); // one peer may use half
+  server.listen(served, { maxCalls: Math.floor((4 * maxCalls) / 3) }); // one peer may use three quarters
   const client = rpcClient({ transport: calling, servers: { server: served.address! }, maxAttempts: 1 });
   onTestFinished(async () => void (await Promise.all([client.close(), calling.close(), served.close()])));
   return { client: client.service(echo), headers: () => ({}) };
@@ -52,7 +52,7 @@ async function grpc(server: RpcServer, { maxCalls = 2048, maxBytes = 8 << 20 }: 
 }
 
 async function serveHttp(server: RpcServer, { maxCalls = 2048, maxBytes = 8 << 20 }: Limits) {
-  const handler = httpHandler(server, { maxCalls, maxBodyBytes: maxBytes, answerHeaders: true });
+  const handler = httpHandler(server, { maxCalls, maxBodyBytes: maxBytes });
   const web = createServer(fetchListener(handler)).listen(listen);
   await once(web, 'listening');
   onTestFinished(() => web.close().closeAllConnections());

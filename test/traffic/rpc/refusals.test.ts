@@ -64,11 +64,11 @@ it('without logging middleware, malformed input logs one warning per method', as
 });
 
 it("calls refused by the transport's concurrency limit are counted in the metrics", async () => {
-  const scene = new Scene();
+  const scene = new Scene({ maxQueuedMessages: 10_000 });
   const metrics = rpc.callMetrics();
   await scene.server('a', services, { middleware: [metrics, () => () => new Promise(() => {})], log() {} });
   const { requests } = Endpoint.of(scene.transport('b'), scene.clock);
-  for (let count = 0; count < 2048 + 3; count++) requests.request('a', ['math/echo', 1, 100]).catch(() => {});
+  for (let count = 0; count < 7500 + 3; count++) requests.request('a', ['math/echo', 1, 100]).catch(() => {});
   await scene.clock.run(10);
   expect(metrics.status()['math/echo']!.errors).toEqual({ overloaded: 3 });
   await requests.close();

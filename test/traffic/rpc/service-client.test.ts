@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { defineService, method, type, type CallOptions } from 'quorate/rpc';
 import type { OutgoingCall } from '../../../src/traffic/rpc/outgoing-call.ts';
+import { withoutAnnouncements } from '../../../src/traffic/rpc/exact-wire.ts';
 import { serviceClient } from '../../../src/traffic/rpc/service-client.ts';
 
 const numbers = { input: type<number>(), output: type<number>() };
@@ -47,7 +48,7 @@ describe.each(['one', 'many'])('a call to the method `%s`', (name) => {
   it("inherits the parent call's global metadata, but its own values take precedence", async () => {
     const within = { metadata: { secret: 's', 'global-a': 'outer', 'global-b': 'outer' } };
     const { metadata } = await sent({ metadata: Object.freeze({ 'global-a': 'own' }), within });
-    expect(metadata).toEqual({ 'global-a': 'own', 'global-b': 'outer' });
+    expect(withoutAnnouncements(metadata)).toEqual({ 'global-a': 'own', 'global-b': 'outer' });
   });
 });
 

@@ -137,13 +137,13 @@ describe('gRPC headers', () => {
   });
 
   it('metadata cannot override protocol headers', () => {
-    expect(withMetadata({ 'grpc-status': '5' }, { 'grpc-status': '0', te: 'x' })).toEqual({
+    expect(withMetadata({ 'grpc-status': '5' }, { 'grpc-status': '0', te: 'x' }, () => {})).toEqual({
       'grpc-status': '5',
     });
   });
 
   it('a numeric metadata value is sent as a string, as in rpcClient', () => {
-    expect(withMetadata({}, { count: 5 as never })).toEqual({ count: '5' });
+    expect(withMetadata({}, { count: 5 as never }, () => {})).toEqual({ count: '5' });
   });
 });
 

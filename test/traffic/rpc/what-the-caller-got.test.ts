@@ -84,7 +84,7 @@ describe.each<Protocol>(['a transport', 'a transport with a codec', 'HTTP'])(
     it.each([
       ['get', 'internal', 1],
       ['sum', 'internal', 1],
-      ['list', 'not-encodable', 0],
+      ['list', 'internal', 1],
     ] as const)(
       "record the caller's error code when the output of `%s` cannot be encoded",
       async (name, code, reports) => {
@@ -199,7 +199,7 @@ describe('an error from a nested call', () => {
       expect(await time.rejection((await clientOf(`s${hops}`)).get())).toMatchObject({
         code: 'dependency-failed',
         details: { code: 'sold-out' },
-        message: 'a nested call failed (sold-out): none is left',
+        message: 'a nested call failed (sold-out); the option onError of rpcServer gets the reason',
       });
       expect(codes).toEqual(['sold-out', ...Array<string>(hops).fill('dependency-failed')]);
     },

@@ -25,7 +25,7 @@ import {
 } from '../codecs.ts';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.ts';
 import { markCallError } from '../errors.ts';
-import { acceptsParsed, isAnnouncement } from '../exact-wire.ts';
+import { acceptsParsed, withoutAnnouncements } from '../exact-wire.ts';
 import { json, mappingOf, type JsonMapping } from '../json.ts';
 import { formatMetadata } from '../metadata.ts';
 import type { Middleware } from '../middleware.ts';
@@ -213,7 +213,7 @@ async function post(
     method: idempotent ? 'PUT' : 'POST',
     headers: {
       ...Object.fromEntries(
-        Object.entries(metadata).filter(([name]) => !RESERVED_HEADERS.test(name) && !isAnnouncement(name)),
+        Object.entries(withoutAnnouncements(metadata)).filter(([name]) => !RESERVED_HEADERS.test(name)),
       ),
       accept: COMMON_CODECS.has(accept) ? accept : `${acceptedType}, ${JSON_TYPE}`, // JSON is needed for errors
       'content-type': acceptsParsed(call) ? type + READS_PARSED : type,

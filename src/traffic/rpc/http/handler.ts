@@ -54,7 +54,7 @@ export interface HttpHandlerOptions extends LogOptions {
  * - The `onError` of `httpHandler` is called for bodies that a framework has already read, and for stalled responses.
  *   Handler errors go to the server's `onError`.
  *
- * A browser's request without a content type is refused with `cross-site` if it comes from another origin. A request
+ * A browser's request without a content type is refused with status 403 if it comes from another origin. A request
  * without a body has the input `undefined`.
  *
  * `httpClient` adds `; quorate=parsed` to the content type. The server then marks the output as parsed, and lists its

@@ -76,8 +76,7 @@ export class PlainCall extends FetchCall {
       restoreAnnouncements({ service, method, metadata: this.metadata });
     const timeoutMs = parseTimeout(request.headers.get(TIMEOUT_HEADER));
     const type = contentTypeOf(request);
-    // A page of another origin needs no CORS preflight for a request without a content type.
-    if (type === undefined) checkOrigin(request);
+    if (type === undefined) checkSameOrigin(request);
     const supported = streamsInput(stream) ? new Map([[LINES_TYPE, codecs.get(JSON_TYPE)!]]) : codecs;
     const input = supported.get(type ?? JSON_TYPE)?.input;
     if (input === undefined) throw unsupportedTypeError(type ?? 'none', supported.keys());
@@ -185,5 +184,15 @@ export class PlainCall extends FetchCall {
       type,
       this.#handlerHeaders(validOrEmpty(this.answerMetadata.headers)),
     );
+  }
+}
+
+/** Prevents CSRF: a page of another origin needs no CORS preflight for a request without a content type. */
+function checkSameOrigin(request: Request): void {
+  try {
+    checkOrigin(request);
+  } catch (cause) {
+    const message = 'a call from another origin needs a content type; send Content-Type: application/json';
+    throw new RequestError('permission-denied', message, { cause });
   }
 }

@@ -172,8 +172,8 @@ describe('Connect response metadata', () => {
     expect(own).toMatchObject({ code: 'internal', outcome: 'unknown' });
   });
 
-  it("does not mask the handler's error when the metadata is invalid", async () => {
-    expect((await refusalOf(withMetadata('a\nb', () => fail('sold-out')))).own.code).toBe('sold-out');
+  it("replaces the handler's error when it is not valid", async () => {
+    expect((await refusalOf(withMetadata('a\nb', () => fail('sold-out')))).own.code).toBe('internal');
   });
 });
 

@@ -9,7 +9,11 @@ import { services } from '../math-service.ts';
 it('closing a gRPC server ends open calls with UNAVAILABLE', () => {
   const clock = new VirtualClock();
   const server = rpcServer({ services, clock });
-  const calls = new GrpcServerCalls({ maxCalls: 3, maxMessageBytes: 9, compresses: false }, clock, () => {});
+  const calls = new GrpcServerCalls(
+    { maxCalls: 3, maxMessageBytes: 9, compresses: false, callMemory: server.memory },
+    clock,
+    () => {},
+  );
   const respond = vi.fn();
   const streams = [1, 2, 3].map(() => Object.assign(new PassThrough(), { respond, close() {} }));
   const fields = { ':path': '/math/echo', 'content-type': 'application/grpc+json' };

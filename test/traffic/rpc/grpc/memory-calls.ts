@@ -106,7 +106,12 @@ export class MemoryCalls {
     const middleware = [rpc.logging(({ code }) => this.codes.push(code))];
     const limits = { maxCalls: 10_000, maxMessageBytes: LARGE, compresses: false };
     this.#server = rpc.rpcServer({ services: [handlers], middleware, clock });
-    this.calls = new GrpcServerCalls(limits, clock, (error) => this.errors.push(error), 0);
+    this.calls = new GrpcServerCalls(
+      { ...limits, callMemory: this.#server.memory },
+      clock,
+      (error) => this.errors.push(error),
+      0,
+    );
   }
 
   /** Opens a call on the named connection, or on a new connection. */

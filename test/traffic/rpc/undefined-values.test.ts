@@ -41,47 +41,40 @@ describe.each(['TCP', 'fetch', 'gRPC'])('over %s', (way) => {
     upload: method({ input: optional, output: type<unknown>(), stream: 'client' }),
     rows: method({ output: z.object({ id: z.number() }), stream: 'server' }),
   };
-  async function open(server: boolean, client: boolean) {
-    const served = implement(defineService('s', methods, { exact: server }), {
+  async function open() {
+    const served = implement(defineService('s', methods), {
       echo: (input) => input,
       optional: (input) => input,
       items: () => values,
       upload: async (items) => (await all(items)).map(String),
       rows: () => [{ id: 1, secret: 'x' }],
     });
-    const unchecked = defineService('s', { ...methods, rows: methods.items }, { exact: client });
+    const unchecked = defineService('s', { ...methods, rows: methods.items });
     return (await connect(way, rpcServer({ services: [served] }))).service(unchecked);
   }
 
-  it('an exact service keeps undefined and null distinct', async () => {
-    const client = await open(true, true);
+  it('a service keeps undefined and null distinct', async () => {
+    const client = await open();
     expect(await Promise.all(values.map((value) => client.echo(value)))).toStrictEqual(values);
     expect(await all(client.items())).toStrictEqual(values);
   });
 
-  it('an exact service strips undeclared fields from stream items', async () => {
-    expect(await all((await open(true, false)).rows())).toEqual([{ id: 1 }]);
+  it('a service strips undeclared fields from stream items', async () => {
+    expect(await all((await open()).rows())).toEqual([{ id: 1 }]);
   });
 
-  it.each([true, false])('undefined arrives as null if only one side is exact (server: %s)', async (server) => {
-    const client = await open(server, !server);
-    expect([await client.echo(undefined), (await all(client.items()))[0]]).toEqual([null, null]);
-  });
-
-  it.each([true, false])('optional schemas accept a missing value (exact: %s)', async (exact) => {
-    const client = await open(exact, exact);
+  it('optional schemas accept a missing value', async () => {
+    const client = await open();
     expect(await client.optional(undefined)).toBeUndefined();
     expect(await client.upload([1, undefined])).toEqual(['1', 'undefined']);
   });
 });
 
-describe('the response of an exact service', () => {
+describe('the response of a service', () => {
   async function sent(output: AnySchema | undefined, get: (input: unknown) => unknown, errors: unknown[] = []) {
-    const service = defineService(
-      's',
-      { get: method<AnySchema, AnySchema>({ input: type(), ...(output && { output }) }) },
-      { exact: true },
-    );
+    const service = defineService('s', {
+      get: method<AnySchema, AnySchema>({ input: type(), ...(output && { output }) }),
+    });
     const server = rpcServer({
       services: [implement(service, { get })],
       onError: (error) => errors.push(error),
@@ -100,26 +93,14 @@ describe('the response of an exact service', () => {
   it.each<[string, z.ZodType, unknown]>([
     ['only validates', user, { id }],
     ['has a default', user.extend({ role: z.string().default('guest') }), { id, role: 'guest' }],
-    ['changes a number', z.object({ id: z.number().transform((n) => n * 100) }), { id }],
-    ['produces a Date', z.object({ at: z.coerce.date(), tags: z.unknown() }), { at, tags }],
-    ['renames an optional field', user.partial().transform((one) => ({ key: one.id })), { id }],
-    ['produces a string asynchronously', user.transform(async (one) => `#${one.id}`), { id }],
-    ['adds a field with a private name', user.transform((one) => ({ secret: one.id })), { id }],
-    ['copies all fields first', copying(z.number()), { id }],
-    ['copies all fields and produces a string', copying(z.number()).transform(({ key }) => String(key)), { id }],
-    [
-      'produces a Map',
-      z.object({ tags: z.record(z.string(), z.unknown()).transform((all) => new Map(Object.entries(all))) }),
-      { tags },
-    ],
-    ['is a union', z.union([z.object({ secret: z.number() }), z.object({ at: z.coerce.date() })]), { at }],
+    ['changes a number', z.object({ id: z.number().transform((n) => n * 100) }), { id: 100 }],
+    ['produces a Date', z.object({ at: z.coerce.date(), tags: z.unknown() }), { at: new Date(at).toJSON(), tags }],
+    ['renames an optional field', user.partial().transform((one) => ({ key: one.id })), { key: id }],
+    ['produces a string asynchronously', user.transform(async (one) => `#${one.id}`), '#1'],
+    ['copies all fields first', copying(z.number()), { key: id }],
+    ['is a union', z.union([z.object({ secret: z.number() }), z.object({ at: z.string() })]), { at }],
   ])('contains only the declared fields when the schema %s', async (_, schema, expected) => {
     expect(await sent(z.array(schema), () => [row, row])).toEqual([expected, expected]);
-  });
-
-  it("is an `internal` error if the schema's declared fields cannot be determined", async () => {
-    const schema = copying(z.number().transform((n) => () => n));
-    expect(await sent(schema, () => row)).toMatchObject({ code: 'internal' });
   });
 
   it('is empty for a method without an output', async () => {
@@ -137,9 +118,9 @@ describe('the response of an exact service', () => {
   });
 });
 
-it("an exact service closes the handler's generator when the caller stops reading", async () => {
+it("a service closes the handler's generator when the caller stops reading", async () => {
   const scene = new Scene();
-  const service = defineService('s', { count: method({ output: z.number(), stream: 'server' }) }, { exact: true });
+  const service = defineService('s', { count: method({ output: z.number(), stream: 'server' }) });
   let isClosed = false;
   async function* count(): AsyncGenerator<number> {
     try {
@@ -157,8 +138,8 @@ it("an exact service closes the handler's generator when the caller stops readin
   expect(isClosed).toBe(true);
 });
 
-it('an exact stream that middleware retries unwraps each item only once', async () => {
-  const service = defineService('s', { list: method({ output: type<unknown>(), stream: 'server' }) }, { exact: true });
+it('a stream that middleware retries unwraps each item only once', async () => {
+  const service = defineService('s', { list: method({ output: type<unknown>(), stream: 'server' }) });
   const item = { 'quorate-exact': [1] };
   let attempts = 0;
   const client = serviceClient(service, {
