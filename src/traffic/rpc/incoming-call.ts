@@ -51,6 +51,8 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   protected input: MessageReader | undefined;
   protected kind: StreamKind = 'none';
   codecs!: MethodCodecs;
+  /** The input of a request without a message. */
+  protected missingInput: null | undefined;
   /** The content type of the answer. */
   protected type = '';
   /** Whether the status has been sent, or can no longer be sent. */
@@ -112,7 +114,7 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
       else if (this.#resources.memory.sending.isBacklogged(this)) await this.reserveMemory(0);
       this.quota.release();
       if (this.isEnded) return;
-      const input = this.#message === null ? undefined : decodeInput(this.codecs.input, this.#message);
+      const input = this.#message === null ? this.missingInput : decodeInput(this.codecs.input, this.#message);
       this.#message = null;
       this.timeoutMs = this.deadline - server.clock.now();
       if (this.isTooLate()) return this.expire();

@@ -129,7 +129,7 @@ const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none', hasInpu
 const WARNED_CODES = ['malformed', 'too-large', 'overloaded'];
 
 /** The estimated memory of an open call on a transport, without its input. */
-const CALL_BYTES = { single: 2 << 10, stream: 8 << 10 };
+const CALL_BYTES = { single: 4 << 10, stream: 10 << 10 };
 
 const passThrough: Deliver = (output) => output;
 

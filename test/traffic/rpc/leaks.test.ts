@@ -104,7 +104,11 @@ beforeAll(async () => {
 
 /** All that a caller can see of an output or an error. */
 const show = (value: unknown): string => inspect(value, { depth: Infinity, showHidden: true });
-const errorOf = (call: Promise<unknown>) => call.then(expect.unreachable, (error: unknown) => error as RequestError);
+const errorOf = (call: Promise<unknown>) =>
+  call.then(
+    () => expect.unreachable(),
+    (error: unknown) => error as RequestError,
+  );
 
 describe.each(WAYS)('over %s with %s', (...way) => {
   it.each(Object.keys(CONTRACTS))('a field outside %s reaches no caller', async (name) => {

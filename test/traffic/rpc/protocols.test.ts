@@ -25,7 +25,11 @@ describe.each(Object.entries(protocols))('%s', (name, open) => {
 
   async function serve(handlers: EchoHandlers = {}, limits: Limits = {}) {
     const logged: unknown[] = [];
-    const { server } = scene(handlers, {}, { log: (...record) => void logged.push(record) });
+    const { server } = scene(
+      handlers,
+      {},
+      { log: (...record) => void logged.push(record), onError: (error) => void logged.push(String(error)) },
+    );
     const idle = () => until(async () => server.status().running === 0);
     return { ...(await open(server, limits)), idle, logged };
   }

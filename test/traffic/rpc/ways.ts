@@ -23,7 +23,8 @@ export const { root } = protobuf.parse(`syntax = "proto3";
     rpc Down(Row) returns (stream Row);
     rpc Up(stream Row) returns (Row);
     rpc Both(stream Row) returns (stream Row);
-  }`);
+  }
+  service Checked { rpc One(Row) returns (Row); rpc Up(stream Row) returns (Row); }`);
 
 export const KINDS = { one: 'none', down: 'server', up: 'client', both: 'both' } as const;
 export type Kind = keyof typeof KINDS;

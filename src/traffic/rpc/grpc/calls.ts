@@ -19,7 +19,7 @@ interface CallLimits extends Pick<CallSettings, 'maxMessageBytes' | 'compresses'
 }
 
 /** The estimated memory of an open call, with its HTTP/2 stream, but without its input. */
-const CALL_BYTES = { single: 8 << 10, stream: 16 << 10 };
+const CALL_BYTES = { single: 8 << 10, stream: 12 << 10 };
 
 /** The open calls of a gRPC server, with their deadlines and buffered bytes. */
 export class GrpcServerCalls {

@@ -106,7 +106,7 @@ export function httpHandler(
 }
 
 /** The estimated memory of an open call, with its `Request` and its connection, but without its input. */
-const CALL_BYTES = { single: 24 << 10, stream: 32 << 10 };
+const CALL_BYTES = { single: 20 << 10, stream: 28 << 10 };
 
 const NOT_GRPC = 'httpHandler cannot speak gRPC or gRPC-Web; use Connect, or serve gRPC with openGrpcServer';
 

@@ -101,7 +101,7 @@ export class PlainCall extends FetchCall {
       timeoutMs === Infinity ? undefined : after(this.server.clock, Math.max(timeoutMs, MIN_BODY_MS), expire);
     const bytes = (await this.input.next().finally(cancel))!;
     if (bytes.length > 0) return bytes;
-    if (hasNoValue(request)) return null;
+    if (hasNoValue(request)) return (this.missingInput = null);
     if (!COMMON_CODECS.has(type)) return bytes; // an empty Protobuf message is valid
     if (takesInput && request.headers.has('transfer-encoding')) throw bodyConsumedError();
     return null;

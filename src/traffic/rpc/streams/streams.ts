@@ -10,7 +10,7 @@ import { onAbort } from '../../../base/waiting/index.ts';
 import { withLoopback } from '../../../io/requests/loopback.ts';
 import type { Requests } from '../../../io/requests/request.ts';
 import type { Attempt } from '../attempts.ts';
-import { messagePack, type MethodCodecs } from '../codecs.ts';
+import { encodeMessage, messagePack, type MethodCodecs } from '../codecs.ts';
 import { notEncodable } from '../errors.ts';
 import { decodeInput } from '../input-decoding.ts';
 import { guardMessages } from '../transport-guard.ts';
@@ -54,16 +54,16 @@ function clientCodec({ input, output }: MethodCodecs): Codec {
   return { encode: (item) => input.encode(item), decode: (bytes) => output.decode(bytes) };
 }
 
-function serverCodec({ input, output }: MethodCodecs = { input: messagePack, output: messagePack }): Codec {
+function serverCodec(codecs: MethodCodecs = { input: messagePack, output: messagePack }): Codec {
   return {
     encode(item) {
       try {
-        return output.encode(item);
+        return encodeMessage(codecs, 'output', item);
       } catch (cause) {
         throw notEncodable('the codec', cause);
       }
     },
-    decode: (bytes) => decodeInput(input, bytes),
+    decode: (bytes) => decodeInput(codecs.input, bytes),
   };
 }
 
