@@ -9,7 +9,7 @@ const MIB = 1024 ** 2;
 export const OBJECT_BYTES = 64;
 
 /** The estimated memory of a `Uint8Array`, without its bytes. */
-export const BYTE_ARRAY_BYTES = 3 * OBJECT_BYTES;
+export const BYTE_ARRAY_BYTES = 4 * OBJECT_BYTES;
 
 /** The memory of a property whose name is new at its position, for which the engine creates a hidden class. */
 export const NEW_SHAPE_BYTES = 160;

@@ -102,7 +102,7 @@ describe.each(WAYS)('over %s with %s', (...way: Way) => {
     it('refuses invalid inputs of any size with a short error', async () => {
       const caller = await open(checked);
       const codes = new Set<string>();
-      for (let count = maxObjects(kind); count > 10_000; count = Math.floor(count / 2)) {
+      for (let count = maxObjects(kind); count > 5000; count = Math.floor(count / 3)) {
         const call = caller.call(kind, { name: '', rows: times(count, () => ({})) });
         const error = (await call.catch((thrown: unknown) => thrown)) as RequestError;
         expect(JSON.stringify([error.message, error.details]).length).toBeLessThan(16_384);

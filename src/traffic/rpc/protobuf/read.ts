@@ -1,7 +1,7 @@
 /** Decodes binary Protobuf messages into plain objects, using the message types that `protobufjs` has parsed. */
 import { isBytes } from '../../../base/core/bytes.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
-import { HeapQuota, OBJECT_BYTES } from '../heap-quota.ts';
+import { BYTE_ARRAY_BYTES, HeapQuota, OBJECT_BYTES } from '../heap-quota.ts';
 import { layoutOf, type Layout, type FieldInfo } from './layout.ts';
 import type { MessageType } from './reflected.ts';
 import { DELIMITED, GROUP, malformedError, WireReader } from './wire-reader.ts';
@@ -96,7 +96,7 @@ function defaultsOf({ slots: fieldInfos }: Layout, options: ProtoDecodeOptions):
   const values: MessageValues = {};
   options.heap?.spend(OBJECT_BYTES + FIELD_BYTES * fieldInfos.length);
   for (const info of fieldInfos) {
-    if (info.repeated || info.key !== undefined) options.heap?.spend(OBJECT_BYTES / 2);
+    if (info.repeated || info.key !== undefined) options.heap?.spend(OBJECT_BYTES);
     if (info.repeated) values[info.name] = [];
     else if (info.key !== undefined) values[info.name] = {};
     else if (!info.hasPresence || (options.fillsOptional === true && canBeFilled(info)))
@@ -142,8 +142,10 @@ function canBeFilled({ field, required, message }: FieldInfo): boolean {
 function defaultOf(info: FieldInfo, options: ProtoDecodeOptions): unknown {
   if (info.message !== undefined) return readMessage(info.message, new Uint8Array(), options);
   const { initial: defaultValue } = info;
-  if (typeof defaultValue === 'object') return new Uint8Array(defaultValue as Uint8Array);
-  return typeof defaultValue === 'bigint' ? integerOf(info, defaultValue, options) : defaultValue;
+  if (typeof defaultValue === 'bigint') return integerOf(info, defaultValue, options);
+  if (typeof defaultValue !== 'object') return defaultValue;
+  options.heap?.spend(BYTE_ARRAY_BYTES);
+  return new Uint8Array(defaultValue as Uint8Array);
 }
 
 /**

@@ -47,26 +47,27 @@ export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptio
  * Values have the same form as with {@link protobufCodec}, except that an unset optional field is always missing, even
  * in proto2 and editions.
  *
- * A value of another type is converted, so a handler can return a database row. You get one warning for each message
- * type and kind of conversion.
+ * The server sends only the fields of the output message, in every format. It also applies an output schema from
+ * `methods`. A client applies that schema again, so it must accept its own result, and leave it unchanged.
+ *
+ * A value of another type is converted if that is exact, so a handler can return a database row.
  *
  * - Any field accepts `null`, which is not sent.
- * - A number accepts `'42'`, a bigint, a boolean or a decimal object. An integer drops a fraction of up to 10⁻⁸ of its
- *   value, as in `Date.now() / 1000`.
- * - A `string` accepts a number, a boolean, or an object with its own `toString`. A lone surrogate becomes U+FFFD.
- * - A `bool` accepts truthy and falsy values, such as 1 and 0.
+ * - A number accepts a bigint, or digits such as `'42'`.
+ * - A `string` accepts a number, a bigint, or a `Date`, which is sent as ISO 8601.
+ * - A `bool` accepts 0 and 1.
  *
- * A value is rejected if converting it would change its meaning:
+ * Any other value is rejected:
  *
- * - When it is sent: a number out of range, 19.99 or `NaN` for an integer, `'false'` for a `bool`, `null` in a list of
- *   strings, an unknown enum name, an unknown number of a closed enum, two values in one `oneof`, a map key beyond 2⁵³
- *   if your bundler left out the package `long`. The call fails as with any codec.
+ * - When it is sent: a number out of range, 19.99 or `NaN` for an integer, `null` in a list, a lone surrogate, an unknown
+ *   enum name, an unknown number of a closed enum, two values in one `oneof`, a key such as `price_cents` if the field
+ *   `priceCents` is missing, a map key beyond 2⁵³ if your bundler left out the package `long`. The call fails as with any
+ *   codec.
  * - When it arrives (`malformed`): an integer beyond ±(2⁵³ − 1) without `int64: 'bigint'`, a string that is not UTF-8
  *   (even in proto2), a missing `required` field, more than 100 levels of nesting.
  *
  * An object that sets the type's own fields is treated as the message itself: `{ fields: { a: { numberValue: 1 } } }`
- * is the `Struct` `{ a: 1 }`. Its other keys are dropped with a warning. For a `Value`, `null` and `{}` mean "not set"
- * and get a warning: send `{ nullValue: 0 }` and `{ structValue: {} }`. Everything nested in a plain value is treated
+ * is the `Struct` `{ a: 1 }`. Everything nested in a plain value is treated
  * as plain too. An object that would arrive empty is rejected, such as `{ minutes: 5 }` for a `Duration`.
  *
  * In JSON, unknown keys are skipped. If a key appears twice, the last one wins; a field that appears under both of its

@@ -1,7 +1,6 @@
 // Hono
 import { createServer } from 'node:http';
 import { Hono } from 'hono';
-import { mount } from 'hono/mount';
 import { fetchListener, GracefulServer } from 'quorate/http/node';
 import { inspect } from 'quorate/inspect';
 import { httpHandler } from 'quorate/rpc/http';
@@ -18,4 +17,5 @@ app.use(async (c, next) => {
   else c.res = c.body(null, 429);
   for (const [name, value] of Object.entries(headers)) c.header(name, value);
 });
-app.all('/rpc/*', mount(httpHandler(rpc)));
+const calls = httpHandler(rpc, { prefix: '/rpc' });
+app.all('/rpc/*', (c) => calls(c.req.raw, c));
