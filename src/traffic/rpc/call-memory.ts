@@ -57,6 +57,7 @@ export class CallMemory {
    * @throws RequestError with code `too-large` or `overloaded`
    */
   reserveInput(input: unknown, hasSchema: boolean, stream: StreamKind): number {
+    if (typeof input === 'string' ? 2 * input.length <= FREE_INPUT_BYTES : typeof input !== 'object') return 0;
     const size = new ValueSize(input);
     const bytes = size.contentBytes + (hasSchema ? 2 : 1) * size.structureBytes;
     if (bytes <= FREE_INPUT_BYTES) return 0;
