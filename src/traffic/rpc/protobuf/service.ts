@@ -6,8 +6,10 @@ import { checkSchema } from '../../../base/core/standard-schema.ts';
 import { PROTOBUF_TYPE, type MethodCodecs } from '../codecs.ts';
 import {
   isReserved,
+  isUnchecked,
   method,
   type AnySchema,
+  type MessageSchema,
   type Method,
   type Methods,
   type ServiceDefinition,
@@ -45,26 +47,27 @@ export interface ProtobufServiceOptions<M extends Methods> extends ProtobufOptio
  * Values have the same form as with {@link protobufCodec}, except that an unset optional field is always missing, even
  * in proto2 and editions.
  *
- * A value of another type is converted, so a handler can return a database row. You get one warning for each message
- * type and kind of conversion.
+ * The server sends only the fields of the output message, in every format. It also applies an output schema from
+ * `methods`. A client applies that schema again, so it must accept its own result, and leave it unchanged.
+ *
+ * A value of another type is converted if that is exact, so a handler can return a database row.
  *
  * - Any field accepts `null`, which is not sent.
- * - A number accepts `'42'`, a bigint, a boolean or a decimal object. An integer drops a fraction of up to 10⁻⁸ of its
- *   value, as in `Date.now() / 1000`.
- * - A `string` accepts a number, a boolean, or an object with its own `toString`. A lone surrogate becomes U+FFFD.
- * - A `bool` accepts truthy and falsy values, such as 1 and 0.
+ * - A number accepts a bigint, or digits such as `'42'`.
+ * - A `string` accepts a number, a bigint, or a `Date`, which is sent as ISO 8601.
+ * - A `bool` accepts 0 and 1.
  *
- * A value is rejected if converting it would change its meaning:
+ * Any other value is rejected:
  *
- * - When it is sent: a number out of range, 19.99 or `NaN` for an integer, `'false'` for a `bool`, `null` in a list of
- *   strings, an unknown enum name, an unknown number of a closed enum, two values in one `oneof`, a map key beyond 2⁵³
- *   if your bundler left out the package `long`. The call fails as with any codec.
+ * - When it is sent: a number out of range, 19.99 or `NaN` for an integer, `null` in a list, a lone surrogate, an unknown
+ *   enum name, an unknown number of a closed enum, two values in one `oneof`, a key such as `price_cents` if the field
+ *   `priceCents` is missing, a map key beyond 2⁵³ if your bundler left out the package `long`. The call fails as with any
+ *   codec.
  * - When it arrives (`malformed`): an integer beyond ±(2⁵³ − 1) without `int64: 'bigint'`, a string that is not UTF-8
  *   (even in proto2), a missing `required` field, more than 100 levels of nesting.
  *
  * An object that sets the type's own fields is treated as the message itself: `{ fields: { a: { numberValue: 1 } } }`
- * is the `Struct` `{ a: 1 }`. Its other keys are dropped with a warning. For a `Value`, `null` and `{}` mean "not set"
- * and get a warning: send `{ nullValue: 0 }` and `{ structValue: {} }`. Everything nested in a plain value is treated
+ * is the `Struct` `{ a: 1 }`. Everything nested in a plain value is treated
  * as plain too. An object that would arrive empty is rejected, such as `{ minutes: 5 }` for a `Duration`.
  *
  * In JSON, unknown keys are skipped. If a key appears twice, the last one wins; a field that appears under both of its
@@ -115,8 +118,13 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
     if (options.methods !== undefined) checkMethod(`methods.${key}`, userMethod, stream);
     // Input from a remote caller is validated strictly, without type conversion.
     const exactInput = { ...protoCodecs.input, encode: (value: unknown) => writeMessage(types.input, value, 'peer') };
-    const input = createSchema(types.input, exactInput, decoded, userMethod?.input);
-    const output = createSchema(types.output, protoCodecs.output, decoded, userMethod?.output);
+    const input = createSchema(types.input, [exactInput], decoded, userMethod?.input);
+    const output = createSchema(
+      types.output,
+      [protoCodecs.output, protoCodecs.json!.output],
+      decoded,
+      userMethod?.output,
+    );
     const level = declaration.options?.['idempotency_level'];
     const idempotent = userMethod?.idempotent === true || level === 'IDEMPOTENT' || level === 'NO_SIDE_EFFECTS';
     methods[key] = method({ ...(userMethod as object), input, output, stream, idempotent });
@@ -177,18 +185,20 @@ function checkMethod(name: string, userMethod: Method | undefined, stream: Strea
  * A schema that normalises a value from another codec, such as MessagePack, to the form of a decoded Protobuf message,
  * and then applies the user's schema. It also implements Standard JSON Schema, describing the message's ProtoJSON.
  *
+ * @param codecs - the codecs that write the message, the binary one first
  * @param decoded - the values that are already normalised
  */
 function createSchema(
   type: MessageType,
-  codec: Codec,
+  codecs: readonly [Codec, ...Codec[]],
   decoded: WeakSet<object>,
   userSchema: AnySchema | undefined,
-): AnySchema {
-  const validate: AnySchema['~standard']['validate'] = (received) => {
+): MessageSchema {
+  const [codec] = codecs;
+  const validate = (received: unknown, isNormalised: boolean): ReturnType<AnySchema['~standard']['validate']> => {
     let value = received;
     try {
-      if (!decoded.has(value as object)) value = codec.decode(codec.encode(value ?? {}));
+      if (!isNormalised) value = codec.decode(codec.encode(value ?? {}));
     } catch (error) {
       return { issues: [{ message: reasonOf(error) }] };
     }
@@ -198,8 +208,10 @@ function createSchema(
   const standard = {
     version: 1,
     vendor: 'quorate',
-    validate,
+    validate: (value: unknown) => validate(value, decoded.has(value as object)),
     jsonSchema: { input: describe, output: describe },
   } as const;
-  return { '~standard': standard };
+  const ofHandler = { '~standard': { ...standard, validate: (value: unknown) => validate(value, false) } };
+  const hasUserSchema = userSchema !== undefined && !isUnchecked(userSchema);
+  return { '~standard': standard, message: { hasUserSchema, codecs, ofHandler } };
 }
