@@ -14,6 +14,23 @@ export type PlainInput<V> = { probe: true } extends PlainTest<V, never> ? V : Pl
 /** Node's `Buffer`, described without the types of Node.js. */
 export type NodeBuffer = Uint8Array & { readonly readUInt8: unknown };
 
+/** `Otherwise` if a part of `V`, up to six levels deep, is declared as a `Buffer`. Works like {@link PlainTest}. */
+export type UnlessBuffer<V, Otherwise> = { probe: true } extends { readonly [Name in Buffers<V> & string]?: unknown }
+  ? unknown
+  : Otherwise;
+
+type Buffers<V, Depth extends unknown[] = []> = unknown extends V
+  ? never
+  : V extends NodeBuffer
+    ? 'buffer'
+    : Depth['length'] extends 6
+      ? never
+      : V extends readonly (infer Item)[]
+        ? Buffers<Item, [...Depth, 0]>
+        : V extends Leaf | NeverPlain
+          ? never
+          : { [Name in keyof V]-?: Buffers<V[Name], [...Depth, 0]> }[keyof V];
+
 /** Requires each of the named functions to return a {@link Plain} result. */
 export type PlainResults<F> = { readonly [Name in keyof F]: PlainFunction<F[Name]> };
 

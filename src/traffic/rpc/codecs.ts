@@ -86,14 +86,6 @@ export function preferredCodecs(
   return serviceCodec === undefined ? clientCodecs : [serviceCodec, ...clientCodecs];
 }
 
-/** MERGE STUB: delete it with its last caller. */
-export function withWarnings(
-  _unused: unknown,
-  codecs: MethodCodecs = { input: messagePack, output: messagePack },
-): MethodCodecs {
-  return codecs;
-}
-
 /** Encodes a value. `null` and `undefined` bypass the codec, which may not support them, and yield `null`. */
 export function encodeValue(codec: Codec, value: unknown): Uint8Array | null {
   return value === undefined || value === null ? null : codec.encode(value);

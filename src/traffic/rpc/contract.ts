@@ -2,6 +2,7 @@
  * Service contracts: `defineService` and `method` describe an RPC service with schemas, against which inputs and
  * outputs are validated.
  */
+import type { UnlessBuffer } from '../../base/codec/plain-type.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { shared } from '../../base/core/copies.ts';
 import { InvalidOptionError, type Outcome } from '../../base/core/errors.ts';
@@ -155,20 +156,26 @@ export function type<T>(): StandardSchema<T> {
  * Describes a method of a service for {@link defineService}. The server validates the input, and sends only the
  * result of the output schema.
  *
+ * Declare bytes in an input as `Uint8Array`, since they arrive as that. Callers can still pass a `Buffer`.
+ *
  * @throws InvalidOptionError
  */
 export function method<
   Input extends AnySchema = StandardSchema<void>,
   Output extends AnySchema = StandardSchema<void>,
   Stream extends StreamKind = 'none',
->(options: MethodOptions<Input, Output, Stream> = {}): Method<NoInfer<Input>, NoInfer<Output>, NoInfer<Stream>> {
+>(
+  options?: MethodOptions<Input, Output, Stream> &
+    UnlessBuffer<SchemaInput<NoInfer<Input>>, { 'an input must be declared as Uint8Array, not Buffer': never }>,
+): Method<NoInfer<Input>, NoInfer<Output>, NoInfer<Stream>>;
+export function method(options: MethodOptions<AnySchema, AnySchema, StreamKind> = {}): Method {
   const { input, output, idempotent = false, timeoutMs } = checkOptions('options', options);
   checkOptionKeys('method', options, 'input output idempotent timeoutMs stream');
-  const stream = options.stream ?? ('none' as Stream);
+  const stream = options.stream ?? 'none';
   if (!STREAMS.includes(stream)) throw new InvalidOptionError('stream', stream, `one of ${STREAMS.join(', ')}`);
   return Object.freeze({
-    input: input === undefined ? (NO_INPUT as Input) : checkSchema('input', input),
-    output: output === undefined ? (NO_OUTPUT as Output) : checkSchema('output', output),
+    input: input === undefined ? NO_INPUT : checkSchema('input', input),
+    output: output === undefined ? NO_OUTPUT : checkSchema('output', output),
     idempotent: checkBoolean('idempotent', idempotent),
     timeoutMs: timeoutMs === undefined ? undefined : checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
     stream,

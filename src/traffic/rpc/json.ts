@@ -33,9 +33,6 @@ export function checkUnconverted(value: unknown): void {
   throw new NotEncodableError(change.path.replace(/^\./, ''), `is ${change.problem}; ${remedy}`);
 }
 
-/** MERGE STUB: call {@link checkUnconverted} instead. */
-export const warnOfConversion = (value: unknown, ..._unused: unknown[]): void => checkUnconverted(value);
-
 /** Matches JSON strings and numbers. Strings are matched so that digits inside them are skipped. */
 export const JSON_TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 

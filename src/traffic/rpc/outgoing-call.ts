@@ -2,6 +2,7 @@ import type { Codec } from '../../base/core/codec.ts';
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.ts';
 import type { WarnOnce } from '../../base/core/report.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
+import { encodeMessage, type MethodCodecs } from './codecs.ts';
 import { isBareType, type Method, type StreamKind } from './contract.ts';
 import { isPlainJson, checkUnconverted } from './json.ts';
 import { copyMetadata, propagateMetadata, type Metadata } from './metadata.ts';
@@ -119,6 +120,13 @@ export class OutgoingCall implements Call {
       throw new InvalidOptionError('timeoutMs', ownMs, 'a number of milliseconds, or Infinity for no limit');
     throw new TimeoutError(`${service}/${name}`, 0, { outcome: 'failed' });
   }
+}
+
+/** Encodes an input or one of its items as a message. @throws NotEncodableError */
+export function encodeInput(call: OutgoingCall, codecs: MethodCodecs, input: unknown): Uint8Array {
+  const bytes = encodeMessage(codecs, 'input', input);
+  checkJsonInput(call, codecs.input, input);
+  return bytes;
 }
 
 /** Refuses an input whose type JSON changes, unless a schema restores it. @throws NotEncodableError */

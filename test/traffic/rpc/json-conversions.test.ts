@@ -5,13 +5,17 @@ import { TRANSPORTS } from './promises/transports.ts';
 
 const orders = defineService('orders', {
   bare: method({ input: type<{ at: unknown }>() }),
+  upload: method({ input: type<{ at: unknown }>(), stream: 'client' }),
   checked: method({ input: z.object({ at: z.coerce.date() }) }),
 });
 
 describe.each(['TCP', 'fetch'])('JSON over %s', (protocol) => {
   async function connect() {
     const handler = vi.fn((_: { at: unknown }) => {});
-    const server = rpcServer({ services: [implement(orders, { bare: handler, checked: handler })] });
+    const upload = async (items: AsyncIterable<{ at: unknown }>) => {
+      for await (const item of items) handler(item);
+    };
+    const server = rpcServer({ services: [implement(orders, { bare: handler, checked: handler, upload })] });
     const { client } = await TRANSPORTS[protocol]!.connect([server], { codecs: [jsonCodec()] });
     return { handler, client: client.service(orders) };
   }
@@ -19,6 +23,12 @@ describe.each(['TCP', 'fetch'])('JSON over %s', (protocol) => {
   it.each([new Date(0), new URL('a:b'), Infinity])('refuses %o in a `type<T>()` before the call', async (at) => {
     const { client, handler } = await connect();
     await expect(client.bare({ at })).rejects.toMatchObject({ code: 'not-encodable', outcome: 'failed', path: 'at' });
+    expect(handler).not.toHaveBeenCalled();
+  });
+
+  it('refuses a Date in an item of a client stream', async () => {
+    const { client, handler } = await connect();
+    await expect(client.upload([{ at: new Date(0) }])).rejects.toMatchObject({ code: 'not-encodable' });
     expect(handler).not.toHaveBeenCalled();
   });
 

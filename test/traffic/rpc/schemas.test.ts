@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { method, type } from 'quorate/rpc';
 import { mathScene } from './math-service.ts';
 
 describe('an asynchronous schema', () => {
@@ -19,4 +20,17 @@ describe('an asynchronous schema', () => {
     expect(await time.settled(items.next())).toMatchObject({ value: 2 });
     expect(await time.rejection(items.next())).toMatchObject({ code, outcome: 'unknown' });
   });
+});
+
+it('an input cannot be declared as a Buffer, since bytes arrive as a Uint8Array', () => {
+  const generic = <T>() => method({ input: type<T>(), output: type<T>() });
+  const methods = [
+    // @ts-expect-error -- a Buffer
+    method({ input: type<Buffer>(), stream: 'client' }),
+    // @ts-expect-error -- a Buffer in a list
+    method({ input: type<{ files: { data?: Buffer }[] }>() }),
+    method({ input: type<{ data: Uint8Array; at: Date }>(), output: type<Buffer>() }),
+    generic<string>(),
+  ];
+  expect(methods.map(({ stream }) => stream)).toEqual(['client', 'none', 'none', 'none']);
 });

@@ -7,11 +7,11 @@ import { reporter, type Report } from '../../../base/core/report.ts';
 import { skipsInvalid } from '../../members/follow-source.ts';
 import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.ts';
 import { checkClientOptions, type ResolvedClientOptions } from '../client-options.ts';
-import { encodeMessage, messagePack, preferredCodecs, type CallCodec } from '../codecs.ts';
+import { messagePack, preferredCodecs, type CallCodec } from '../codecs.ts';
 import { streamsInput, type Methods, type ServiceDefinition } from '../contract.ts';
 import { withMetadata } from '../header-metadata.ts';
 import { OpenCalls } from '../open-calls.ts';
-import type { OutgoingCall } from '../outgoing-call.ts';
+import { encodeInput, type OutgoingCall } from '../outgoing-call.ts';
 import { RpcServerList, type ServerAddresses } from '../servers.ts';
 import { serviceClient, type ServiceClient } from '../service-client.ts';
 import { isAnyIterable } from '../streams/send-each.ts';
@@ -143,7 +143,7 @@ export class GrpcClient implements AsyncDisposable {
       throw new OverloadedError('the gRPC client', `${maxCalls} open calls (maxCalls)`);
     const fields = withMetadata(requestHeadersOf(target, authority?.text ?? to), call.metadata, this.#options.warnOnce);
     if (compresses) fields['grpc-encoding'] = 'gzip';
-    const body = input instanceof OutgoingItems ? input : encodeMessage(target.codecs, 'input', input);
+    const body = input instanceof OutgoingItems ? input : encodeInput(call, target.codecs, input);
     const connection = this.#connections.connectionTo(to);
     const stream = new ClientStream({ attempt, target, fields, body, connection }, this.#settings, this.#streams);
     this.#streams.add(stream);
@@ -159,7 +159,7 @@ export class GrpcClient implements AsyncDisposable {
     this.#checkOpen();
     if (call.onMetadata !== undefined) checkFunction('onMetadata', call.onMetadata);
     const items = streamsInput(call.stream)
-      ? new OutgoingItems(input, (item) => encodeMessage(target.codecs, 'input', item), call)
+      ? new OutgoingItems(input, (item) => encodeInput(call, target.codecs, item), call)
       : undefined;
     try {
       return await new Attempts(options, items ?? input, call).send();

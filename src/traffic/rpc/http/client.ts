@@ -1,6 +1,7 @@
 /** An RPC client that sends each call as an HTTP request with `fetch`. Streams are sent as newline-delimited JSON. */
 import { isOwnTimeout, withCallerStack } from '../../../base/core/caller-stack.ts';
 import type { Clock } from '../../../base/core/clock.ts';
+import type { Codec } from '../../../base/core/codec.ts';
 import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import {
   checkFunction,
@@ -242,7 +243,7 @@ async function callWithStreams(input: unknown, exchange: HttpCall): Promise<unkn
   const sendsItems = streamsInput(call.stream);
   const codecs = sender.codec?.of(call.service, call.method)?.json ?? { input: json, output: json };
   const body = sendsItems
-    ? linesOf(input as AsyncIterable<unknown>, mappingOf(codecs.input), exchange)
+    ? linesOf(input as AsyncIterable<unknown>, codecs.input, exchange)
     : input === undefined
       ? undefined
       : codecs.input.encode(input);
@@ -260,11 +261,7 @@ async function callWithStreams(input: unknown, exchange: HttpCall): Promise<unkn
 }
 
 /** Encodes the client's items as an NDJSON request body. */
-function linesOf(
-  items: AsyncIterable<unknown>,
-  mapping: JsonMapping,
-  { sender, controller }: HttpCall,
-): ReadableStream {
+function linesOf(items: AsyncIterable<unknown>, codec: Codec, { call, sender, controller }: HttpCall): ReadableStream {
   if (!canStreamBodies()) {
     const remedy = 'use rpcClient with WebSockets, or a method that takes a list';
     throw new QuorateError('not-supported', `this platform's fetch cannot send a stream; ${remedy}`);
@@ -274,7 +271,12 @@ function linesOf(
   const stop = (): void => sending.end(stopped);
   const lines = new BodyWriter(sender.clock, stop);
   onAbort(controller.signal, stop);
-  sendEach(items, sending, (item) => sending.wait(() => lines.write(encodeLine(mapping.toJson(item))))).then(
+  const lineOf = (item: unknown): Uint8Array => {
+    const line = encodeLine(mappingOf(codec).toJson(item));
+    checkJsonInput(call, codec, item);
+    return line;
+  };
+  sendEach(items, sending, (item) => sending.wait(() => lines.write(lineOf(item)))).then(
     () => lines.end(),
     // `stopped` is not a failure: a server that stops reading may still respond.
     (error: unknown) => error !== stopped && controller.abort(withUnknownOutcome(error)),

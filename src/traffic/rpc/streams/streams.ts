@@ -13,6 +13,7 @@ import type { Attempt } from '../attempts.ts';
 import { encodeMessage, messagePack, type MethodCodecs } from '../codecs.ts';
 import { notEncodable } from '../errors.ts';
 import { decodeInput } from '../input-decoding.ts';
+import { encodeInput, type OutgoingCall } from '../outgoing-call.ts';
 import { guardMessages } from '../transport-guard.ts';
 import type { CallBody } from '../wire.ts';
 import { QUEUE_FULL_RETRY_MS, StreamLink, WINDOW, type LinkOptions } from './link.ts';
@@ -50,8 +51,8 @@ function createItemLimit(
   };
 }
 
-function clientCodec({ input, output }: MethodCodecs): Codec {
-  return { encode: (item) => input.encode(item), decode: (bytes) => output.decode(bytes) };
+function clientCodec(call: OutgoingCall, codecs: MethodCodecs): Codec {
+  return { encode: (item) => encodeInput(call, codecs, item), decode: (bytes) => codecs.output.decode(bytes) };
 }
 
 function serverCodec(codecs: MethodCodecs = { input: messagePack, output: messagePack }): Codec {
@@ -111,7 +112,7 @@ export class Streams {
   async request(requests: Requests, attempt: Attempt, body: CallBody, codecs?: MethodCodecs): Promise<unknown> {
     const { to, input, call } = attempt;
     const [kind, onItems] = [call.stream, call.reader?.onItems];
-    const linkOptions = { ...this.#options, codec: codecs === undefined ? messagePack : clientCodec(codecs) };
+    const linkOptions = { ...this.#options, codec: codecs === undefined ? messagePack : clientCodec(call, codecs) };
     const link = this.#add(
       new StreamLink(this.#nextId++, to, linkOptions, { allowed: onItems === undefined ? 0 : WINDOW }),
     );
