@@ -65,7 +65,7 @@ type ParsedHead = Pick<ParsedCall, 'path' | 'type' | 'metadata'> & { readonly te
 let lastHead = parseHead('');
 
 /** Splits a call's head into path, content type and metadata. */
-export function parseHead(text: string): ParsedHead {
+function parseHead(text: string): ParsedHead {
   const end = text.indexOf('\n');
   const metadata = end === -1 ? '' : text.slice(end + 1);
   const name = end === -1 ? text : text.slice(0, end);

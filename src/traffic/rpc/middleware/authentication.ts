@@ -1,4 +1,3 @@
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { isError } from '../../../base/core/reason.ts';
 import { isGenerator, isPromise } from '../../../base/core/callback-results.ts';
 import { RequestError } from '../../../io/requests/request.ts';
@@ -11,9 +10,6 @@ export interface Authentication<Identity> {
   /** Returns the caller's identity from `identify`. Use it in handlers and inner middleware. */
   of(context: CallContext): Identity;
 }
-
-/** The identity that the innermost `authentication` has found for each call. */
-export const callers = /* @__PURE__ */ sharedWeakMap<CallContext, unknown>('authentication.callers');
 
 /**
  * Middleware that identifies the caller. It rejects unknown callers with the code `unauthenticated` before the handler
@@ -31,7 +27,6 @@ export function authentication<Identity extends NonNullable<unknown>>(
   const middleware = (next: Handler<CallContext>): Handler<CallContext> => {
     const begin = (identity: unknown, input: unknown, context: CallContext): unknown => {
       if (!isIdentity(identity)) throw unauthenticatedError();
-      callers.set(context, identity);
       identities.set(context, identity as Identity);
       return next(input, context);
     };

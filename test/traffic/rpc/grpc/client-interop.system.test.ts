@@ -28,7 +28,7 @@ describe.each([
     const start = async () => connect(await open(), { compression });
 
     it('makes a unary call with an empty message', async () => {
-      expect(await (await start()).emptyCall()).toEqual({});
+      expect(await (await start()).emptyCall()).toBeUndefined();
     });
 
     it('makes a unary call with a large message', async () => {
@@ -137,7 +137,7 @@ describe('a client of a grpc-js server with limits', () => {
   it('receives the status when the server rejects a message mid-upload, and stays usable', async () => {
     const { unaryCall, emptyCall } = connect(await grpcJsServer({ 'grpc.max_receive_message_length': 1000 }));
     expect(await failureOf(unaryCall(ofSize(3 << 20)))).toMatchObject({ code: 'overloaded' });
-    expect(await emptyCall()).toEqual({});
+    expect(await emptyCall()).toBeUndefined();
   });
 });
 
@@ -159,7 +159,7 @@ describe('TLS, against grpc-js', () => {
 
   it('verifies the certificate against `authority` when dialling an IP address', async () => {
     const { server, ca } = await start();
-    expect(await connect(server, { tls: { ca }, authority: 'stock.test:443' }).emptyCall()).toEqual({});
+    expect(await connect(server, { tls: { ca }, authority: 'stock.test:443' }).emptyCall()).toBeUndefined();
   });
 
   it.each([undefined, 'other.test', '[::1]'])(
@@ -181,7 +181,7 @@ describe('TLS, against grpc-js', () => {
     const connected = connect(server, { tls: { ca }, authority: 'stock.test' });
     expect(await refusalOf(connected)).toMatchObject({ code: 'dial-failed', outcome: 'failed' });
     connected.client.setTls(identity);
-    expect(await connected.emptyCall()).toEqual({});
+    expect(await connected.emptyCall()).toBeUndefined();
   });
 
   it('mentions the `tls` option in the error when only one side uses TLS', async () => {

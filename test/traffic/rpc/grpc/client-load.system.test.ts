@@ -79,10 +79,10 @@ it.each(['', 'await client.close();'])(
   async (last) => {
     const { address } = await serveRawHttp2(echo);
     const program = `
-      import { defineService, jsonCodec, method } from './src/entries/rpc.ts';
+      import { defineService, jsonCodec, method, type } from './src/entries/rpc.ts';
       import { grpcClient } from './src/entries/rpc/grpc.ts';
       const client = grpcClient({ servers: ['${address}'], codecs: [jsonCodec()], timeoutMs: 6e5, connectTimeoutMs: 6e5 });
-      const { write } = client.service(defineService('kinds', { write: method() }));
+      const { write } = client.service(defineService('kinds', { write: method({ input: type(), output: type() }) }));
       const outputs = [await write(1), await write(2)];
       ${last}
       console.log(outputs.join());`;

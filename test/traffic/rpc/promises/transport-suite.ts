@@ -369,11 +369,11 @@ export function testCallGuarantees(transport: RpcTestTransport): void {
     });
   });
 
-  it('preserves a lone surrogate on HTTP transports, and replaces it with U+FFFD on other transports', async () => {
+  it('preserves a lone surrogate on HTTP transports, and refuses it on other transports', async () => {
     const text = `${'a'.repeat(60)}\ud83d`;
     const { client } = await scene(transport, (input, call) => (call.method === 'list' ? [text] : (input ?? text)));
     const calls = [client.pay(text), client.pay(null), read(client.list(1)).then(([item]) => item)];
     const results = await Promise.all(calls.map((call) => call.catch(({ code }: RequestError) => code)));
-    expect(results).toEqual(Array(3).fill(transport.isHttp ? text : 'a'.repeat(60) + '\ufffd'));
+    expect(results).toEqual(transport.isHttp ? Array(3).fill(text) : ['not-encodable', 'internal', 'internal']);
   });
 }
