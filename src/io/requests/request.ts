@@ -26,7 +26,7 @@ import {
   type ServedCluster,
 } from './request-envelope.ts';
 import { errorOfEnvelope } from './request-error.ts';
-import { RequestServer, type RequestContext, type RequestHandler, type ServerOptions } from './serve.ts';
+import { RequestServer, type RequestContext, type RequestHandler } from './serve.ts';
 import { trace, traced, type TracedRequest } from './traced.ts';
 
 export { RequestError } from './request-error.ts';
@@ -224,7 +224,7 @@ export class ChannelRequests implements Requests {
   #malformed = 0;
   #closed = false;
 
-  constructor(channel: Channel, options: RequestsOptions, onOverloaded?: ServerOptions['onOverloaded']) {
+  constructor(channel: Channel, options: RequestsOptions) {
     checkOptions('options', options);
     const clock = checkClock(options.clock);
     const { handler = null, timeoutMs = 5000, maxPending = 4096, random = systemRandom } = options;
@@ -240,7 +240,6 @@ export class ChannelRequests implements Requests {
     this.#server = new RequestServer(handler && checkHandler(handler), {
       channel: channel.name,
       maxServing,
-      onOverloaded,
       onError: reporter(options, 'a request handler failed', logFields),
       maxServingPerPeer,
       send: (to, envelope) => this.#send(to, addClusterId(envelope, this.servedCluster?.reportedId())),

@@ -60,8 +60,6 @@ export interface ServerOptions {
   readonly maxServing: number;
   readonly maxServingPerPeer: number;
   readonly onError: Report<[request: RequestContext]>;
-  /** Called with each request that is refused as `overloaded`. */
-  readonly onOverloaded?: ((body: unknown, from: NodeId, message: string) => void) | undefined;
   /** Sends an answer. Returns the reason if it was dropped immediately. */
   send(to: NodeId, envelope: Envelope): DropReason | null;
 }
@@ -113,7 +111,6 @@ export class RequestServer {
         this.serving >= maxServing ? `${maxServing} requests` : `${maxServingPerPeer} requests for one peer`;
       const message = `the node reached its limit of ${limit}; try again later`;
       this.refuse(from, run, id, 'overloaded', message);
-      this.#options.onOverloaded?.(body, from, message);
     } else {
       const isUsers = this.runsUserCode && !(OWN_HANDLER in this.handler!);
       this.#begin(handler, body, new IncomingRequest(requester, run, id, isUsers));
