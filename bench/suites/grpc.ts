@@ -30,6 +30,12 @@ const suite: Suite = async () => {
     ...casesOf('server, 7 kB each way', 'server', new Pair('page', serverOf('grpcJs')), grpcJs),
     ...casesOf('server, an OTLP batch', 'server', new Pair('batch', serverOf('ours'))),
     ...casesOf('server, an OTLP batch', 'server', new Pair('batch', serverOf('grpcJs')), grpcJs),
+    ...otherBuilds().flatMap((build) => [
+      ...casesOf('server, called by quorate', 'server', new Pair('ours', serverOf('ours', build)), build.peer!),
+      ...casesOf('client, calling grpc-js', 'client', new Pair('ours', serverOf('grpcJs'), build), build.peer!),
+      ...casesOf('server, 7 kB each way', 'server', new Pair('page', serverOf('ours', build)), build.peer!),
+      ...casesOf('server, an OTLP batch', 'server', new Pair('batch', serverOf('ours', build)), build.peer!),
+    ]),
     ...stores,
     ...(etcd === undefined ? [] : casesOf(puts, 'server', new Pair('etcd3', await startEtcd()), etcd)),
   ];
