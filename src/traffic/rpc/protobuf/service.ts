@@ -2,9 +2,10 @@ import type { Codec } from '../../../base/core/codec.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { checkSchema } from '../../../base/core/standard-schema.ts';
+import { checkSchema, type SchemaResult } from '../../../base/core/standard-schema.ts';
 import { PROTOBUF_TYPE, type MethodCodecs } from '../codecs.ts';
 import {
+  andThen,
   isReserved,
   isUnchecked,
   method,
@@ -211,7 +212,16 @@ function createSchema(
     validate: (value: unknown) => validate(value, decoded.has(value as object)),
     jsonSchema: { input: describe, output: describe },
   } as const;
-  const ofHandler = { '~standard': { ...standard, validate: (value: unknown) => validate(value, false) } };
+  const validateOutput = (value: unknown) => andThen(validate(value, false), (result) => checkFields(type, result));
+  const ofHandler = { '~standard': { ...standard, validate: validateOutput } };
   const hasUserSchema = userSchema !== undefined && !isUnchecked(userSchema);
   return { '~standard': standard, message: { hasUserSchema, codecs, ofHandler } };
+}
+
+/** Rejects the result of a transform that has created a key outside the message, which Protobuf would drop. */
+function checkFields({ name, fields }: MessageType, result: SchemaResult<unknown>): SchemaResult<unknown> {
+  if (result.issues !== undefined) return result;
+  const key = Object.keys(Object(result.value) as object).find((own) => !Object.hasOwn(fields, own));
+  if (key === undefined) return result;
+  return { issues: [{ message: `is not a field of ${name}; move this transform to the caller`, path: [key] }] };
 }

@@ -184,3 +184,15 @@ describe('protobufCodec', () => {
     expect(protobufCodec(root).of('stock', 'reset')!.output.encode(nothing)).toHaveLength(0);
   });
 });
+
+it('a server fails a call whose output schema creates a key outside the message', async () => {
+  const output = z.object({ cents: z.number() }).transform(({ cents }) => ({ euros: cents / 100 }));
+  const file = rootOf('service Till { rpc Sum(Money) returns (Money); } message Money { int32 cents = 1; }');
+  const till = protobufService(file, 'Till', { methods: { sum: method({ output }) } });
+  const errors: unknown[] = [];
+  const services = [implement(till, { sum: () => ({ cents: 500 }) })];
+  const handle = httpHandler(rpcServer({ services, onError: (error) => errors.push(error) }));
+  const headers = { 'content-type': 'application/json', 'connect-protocol-version': '1' };
+  const response = await handle(new Request('http://a/Till/Sum', { method: 'POST', headers, body: '{}' }));
+  expect([response.status, String(errors)]).toEqual([500, expect.stringContaining('euros')]);
+});
