@@ -8,6 +8,7 @@ import { isErrorOf } from '../../base/core/realms.ts';
 import type { RequestResult } from '../balancer/balancer.ts';
 import { ABORTED, ANSWERED, resultOf } from '../balancer/layers/attempts.ts';
 import type { QueueTime } from '../balancer/layers/queue-time.ts';
+import { discardBody } from '../resilience/http-answers.ts';
 import type { ServerLease } from './server.ts';
 
 /** How long an unread response keeps its server counted as busy. The body remains readable afterwards. */
@@ -261,5 +262,5 @@ function cloneSubstitute(substitute: Response, response: Response): Response {
 
 /** Cancels an unwanted response, to free its connection. */
 export function discard(response: Response): void {
-  response.body?.cancel().catch(() => {}); // an error means that the body is already closed
+  discardBody(response.body);
 }

@@ -56,9 +56,13 @@ export function classifyResult<T>(result: unknown, classify: () => T): T {
 /** Frees the connection of a `Response` that nobody will read. */
 export function discard(response: unknown): void {
   if (failedStatusOf(response) === undefined) return;
-  const body = (response as { readonly body?: Body | null }).body ?? (response as Body); // `node:http` has no `body`
-  body.cancel?.().catch(() => {}); // rejects if the task has already read the body
-  body.on?.('error', () => {}).destroy();
+  discardBody((response as { readonly body?: Body | null }).body ?? (response as Body)); // `node:http` has no `body`
+}
+
+/** Cancels a web stream, or destroys a Node.js stream, such as the body from node-fetch. */
+export function discardBody(body: Body | null): void {
+  body?.cancel?.().catch(() => {}); // rejects if the body was already read
+  body?.on?.('error', () => {}).destroy();
 }
 
 /** The HTTP status from 300 to 599 that an error or one of its causes has. */

@@ -142,6 +142,8 @@ export class ServedCall implements CallContext, ObservableCall {
   isRunning = true;
   /** The handler's return value, before middleware changed it. */
   returned: unknown;
+  /** The result of the output schema, until the middleware has returned. */
+  parsed: unknown;
   /** Applies the method's output schema, if it has one. */
   parseOutput: ((output: unknown) => unknown) | undefined;
   /** Whether a logging middleware records this call's error. */

@@ -2,7 +2,7 @@
 import { tryOrUndefined } from '../../base/core/callback-results.ts';
 import type { WarnOnce } from '../../base/core/report.ts';
 import { notEncodable } from './errors.ts';
-import { formatMetadata, warnOfDropped, type Metadata } from './metadata.ts';
+import { formatMetadata, warnOfDropped, withLowerCaseNames, type Metadata } from './metadata.ts';
 
 /**
  * Protocol and hop-by-hop headers, which are not metadata. They can appear when a handler forwards all its incoming
@@ -58,7 +58,7 @@ export function checkedFields(
   warnOnce: WarnOnce,
 ): Record<string, string> {
   try {
-    return withMetadata(fields, metadata, warnOnce);
+    return withMetadata(fields, withLowerCaseNames(metadata), warnOnce);
   } catch (cause) {
     throw notEncodable('metadata', cause);
   }
@@ -66,7 +66,8 @@ export function checkedFields(
 
 /** Returns the metadata, or none if it is invalid, so that the error for that mistake can still be sent. */
 export function validOrEmpty(metadata: Metadata): Metadata {
-  return tryOrUndefined(() => formatMetadata(metadata)) === undefined ? {} : metadata;
+  const lowerCased = withLowerCaseNames(metadata);
+  return tryOrUndefined(() => formatMetadata(lowerCased)) === undefined ? {} : lowerCased;
 }
 
 /** Headers as name-value pairs. A name may repeat. */

@@ -81,13 +81,20 @@ export function checkEntry(name: string, value: string): void {
   throw new InvalidOptionError(`metadata.${name}`, description, allowed);
 }
 
+/** Lets a handler write the names of response headers as usual, such as `Cache-Control`. */
+export function withLowerCaseNames(metadata: Metadata): Metadata {
+  const lowerCased: Metadata = {};
+  for (const name in metadata) lowerCased[name.toLowerCase()] = metadata[name]!;
+  return lowerCased;
+}
+
 /** Returns the error that replaces a call's own `error` if the handler has also set invalid response metadata. */
 export function checkAnswerMetadata(
   metadata: AnswerMetadata | undefined,
   error: QuorateError,
 ): QuorateError | undefined {
   try {
-    if (metadata !== undefined) [metadata.headers, metadata.trailers].forEach(formatMetadata);
+    if (metadata !== undefined) [metadata.headers, metadata.trailers].map(withLowerCaseNames).forEach(formatMetadata);
     return undefined;
   } catch (cause) {
     const message = `the response with the error ${error.code} has invalid metadata: ${reasonOf(cause)}`;

@@ -50,6 +50,25 @@ export function outputStepsOf(schema: AnySchema): OutputSteps {
   };
 }
 
+/**
+ * Removes the fields that the schema lacks from an output of middleware, such as a fallback. The values stay, since a
+ * cached output has been transformed already.
+ */
+export function withoutUnknownFields(parse: (output: unknown) => unknown, output: unknown): Promise<unknown> {
+  return Promise.try(parse, output).then(
+    (parsed) => pickLike(output, parsed),
+    () => output, // a transform may reject its own result
+  );
+}
+
+/** The parts of `value` whose keys are also in `model`. */
+function pickLike(value: unknown, model: unknown): unknown {
+  if (!isContainer(value) || !isContainer(model) || Array.isArray(value) !== Array.isArray(model)) return value;
+  if (Array.isArray(value)) return value.map((item, index) => pickLike(item, model[index]));
+  const kept = Object.keys(value).filter((key) => Object.hasOwn(model, key));
+  return Object.fromEntries(kept.map((key) => [key, pickLike(value[key], model[key])]));
+}
+
 function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCall): unknown {
   if (typeof parsed !== 'object' && isUnchecked(schema)) return wrapOutput(parsed, call);
   const codec = call.outputCodec ?? messagePack;

@@ -31,7 +31,7 @@ import {
 import { wrapOutput, hasNoInput } from './exact-wire.ts';
 import { exactJson, json } from './json.ts';
 import { compose, type Handler, type Middleware } from './middleware.ts';
-import { outputStepsOf } from './parsed-output.ts';
+import { outputStepsOf, withoutUnknownFields } from './parsed-output.ts';
 import { isAnyIterable, mapItems } from './streams/send-each.ts';
 
 /**
@@ -165,14 +165,19 @@ function withOutputSteps(
       return andThen(handler(input, context), (items) => (isAnyIterable(items) ? mapItems(items, mapItem) : items));
     };
   } else if (parse !== undefined || method.output === NO_OUTPUT) {
-    parsing = (input, context) => andThen(handler(input, context), parse ?? ((): void => {}));
+    const parseOrDrop = parse ?? ((): void => {});
+    parsing = (input, context) =>
+      andThen(andThen(handler(input, context), parseOrDrop), (parsed) => (asServedCall(context).parsed = parsed));
   }
   const composed = compose(middleware, withValidation(method, parsing));
   // The output of a stream is only the number of items sent. The items themselves are formatted above.
   const formatResult = isStream ? wrapOutput : format;
   const finish = (output: unknown, call: ServedCall): unknown => {
     if (output === undefined && middleware.length > 0) call.warnIfOutputLost();
-    return formatResult(output, call);
+    const isSubstitute = parse !== undefined && !isStream && output !== call.parsed;
+    call.parsed = undefined;
+    if (!isSubstitute) return formatResult(output, call);
+    return withoutUnknownFields(parse, output).then((picked) => format(picked, call));
   };
   return (input, context) => {
     const call = asServedCall(context);

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { balancedFetch } from 'quorate/http';
@@ -116,6 +117,14 @@ it('a custom `fetch` follows a redirect within the origin, but never gets anothe
     await (await api.fetch('/order', POST)).text();
   }
   expect(paths).toEqual(['/order', '/same', '/order']);
+});
+
+it('a redirect is followed if the custom `fetch` gives a Node.js stream as its body', async () => {
+  const body = Readable.from([]);
+  const redirect = { status: 303, headers: new Headers({ location: '/next' }), body } as unknown as Response;
+  const fetch = async (url: unknown) => (String(url).endsWith('/order') ? redirect : new Response('done'));
+  await using api = balancedFetch({ servers: ['a.test'], fetch });
+  expect([await (await api.fetch('/order', POST)).text(), body.destroyed]).toEqual(['done', true]);
 });
 
 it('a streamed body follows a 303, but no other redirect', async () => {

@@ -47,7 +47,7 @@ it.each(['one', 'down'])('plain HTTP sends the cookies and headers of `%s`', asy
 describe.each(['one', 'down'])('an invalid header of `%s` over plain HTTP', (name) => {
   it.each([undefined, new RequestError('sold-out', '')])('fails the call, and is reported once (%s)', async (error) => {
     const one = (_: unknown, context: CallContext) => {
-      answerMetadata(context).headers['Bad'] = 'ok';
+      answerMetadata(context).headers['bad name'] = 'ok';
       if (error) throw error;
       return [1];
     };
@@ -93,4 +93,15 @@ it('transforms an output once behind a gateway that forwards only the content ty
     },
   });
   expect(await client.service(shop).price()).toBe(19.99);
+});
+
+it('sends a header whose name has capitals', async () => {
+  const { handler } = scene({ one: (_, context) => (answerMetadata(context).headers['Cache-Control'] = 'no-store') });
+  expect((await handler(call())).headers.get('cache-control')).toBe('no-store');
+});
+
+it("takes the caller's address from Hono's context", async () => {
+  const { handler } = scene({ one: (_, { remoteAddress }) => remoteAddress });
+  const hono = { env: { incoming: { socket: { remoteAddress: '::ffff:10.0.0.1' } } } };
+  expect(await (await handler(call(), hono)).json()).toBe('10.0.0.1');
 });

@@ -6,6 +6,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import type { Report } from '../../../base/core/report.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { onDeadline } from '../../../base/waiting/index.ts';
 import type { GrpcSettings } from './client-options.ts';
 import type { ClientStream } from './client-stream.ts';
@@ -24,6 +25,9 @@ type ConnectionCall = Pick<ClientStream, 'start' | 'stop'>;
 
 /** The highest id of a stream. */
 const MAX_STREAM_ID = 2 ** 31 - 1;
+
+/** After this many new streams, the connection lets I/O run. A larger burst trips the flood detection of HTTP/2. */
+const STARTS_PER_TURN = 1000;
 
 /**
  * The rate limit for stream resets, as a leaky bucket: a burst of `MAX_RESETS`, then one per `RESET_MS`. This is below
@@ -52,6 +56,7 @@ export class Connection {
   readonly #keepAliveMs: number;
   readonly #cancelConnectTimeout: Cancel;
   readonly #waiting = new Set<ConnectionCall>();
+  #startsLeft = STARTS_PER_TURN;
   readonly #running = new Set<ConnectionCall>();
   #maxStreams = 0;
   #refusesCalls = false;
@@ -173,13 +178,19 @@ export class Connection {
     if (this.#isStarting) return; // re-entered if a call fails as it starts
     this.#isStarting = true;
     for (const call of this.#waiting) {
-      if (this.#running.size >= this.#maxStreams) break;
+      if (this.#running.size >= this.#maxStreams || this.#startsLeft === 0) break;
+      if (--this.#startsLeft === 0) systemClock.soon!(() => this.#resumeStarting());
       this.#waiting.delete(call);
       this.#running.add(call);
       if (call.start(this.#session) === MAX_STREAM_ID)
         this.drain('needs a new connection, since all stream ids are used');
     }
     this.#isStarting = false;
+  }
+
+  #resumeStarting(): void {
+    this.#startsLeft = STARTS_PER_TURN;
+    this.#startWaiting();
   }
 
   #onGoAway(code: number, lastStreamId: number, data: Buffer | undefined): void {

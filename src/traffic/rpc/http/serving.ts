@@ -49,6 +49,11 @@ const UNBUFFERED = { 'x-accel-buffering': 'no', 'cache-control': 'no-transform' 
  */
 const MAX_WHOLE_BYTES = 256 << 10;
 
+/** The part of Hono's context in which `@hono/node-server` passes the Node.js request. */
+interface HonoContext {
+  readonly env?: { readonly incoming?: { readonly socket?: { readonly remoteAddress?: string } } };
+}
+
 /** The settings that all calls of an `httpHandler` share. */
 export interface HttpSettings extends ServerResources {
   readonly server: RpcServer;
@@ -78,7 +83,8 @@ export abstract class FetchCall extends IncomingCall {
     // Pass no connection, because a `Request` does not expose one. Memory is then charged to the call itself.
     super(settings.server, settings);
     const incoming = nodeRequests.get(request);
-    this.remoteAddress = incoming && remoteAddressOf(incoming.socket); // a closed socket no longer has an address
+    const socket = incoming?.socket ?? (frameworkRequest as HonoContext | undefined)?.env?.incoming?.socket;
+    this.remoteAddress = socket && remoteAddressOf(socket); // a closed socket no longer has an address
     this.frameworkRequest = frameworkRequest ?? incoming ?? request;
     this.request = request;
     this.settings = settings;
