@@ -95,3 +95,11 @@ it.each(['', 'await client.close();'])(
     expect(stdout).toBe('1,2\n');
   },
 );
+
+it('a batch of 9,000 calls does not cost its connection', async () => {
+  const write = () => {};
+  const services = [implement(kinds, { write, read: write, upload: write, download: () => [], chat: () => [] })];
+  const client = clientOf([(await serve({ services })).grpc.address]);
+  const calls = Array.from({ length: 9000 }, (_, n) => client.write(n, { timeoutMs: 60_000 }));
+  expect(await Promise.all(calls)).toHaveLength(9000);
+});
