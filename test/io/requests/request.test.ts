@@ -88,6 +88,14 @@ describe('Requests', () => {
 });
 
 describe('request failures', () => {
+  it('rejects with outcome `unknown` if the handler passes on the refusal of a nested request', async () => {
+    const { clock, client, server } = await setUp();
+    server.serve(() => server.request('nobody', 1));
+    const answer = watch(client.request('server', 1));
+    await clock.run(2);
+    expect(answer.result()).toMatchObject({ code: 'unreachable', outcome: 'unknown' });
+  });
+
   it('rejects with the code, message, outcome and details that the handler threw', async () => {
     const { clock, client } = await setUp((body) => {
       if (body === 'leader') throw new RequestError('not-leader', 'ask c', { details: { leader: 'c' } });

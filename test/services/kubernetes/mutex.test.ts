@@ -59,11 +59,11 @@ describe('a LeaseMutex', () => {
     function heldLease(ageMs: number) {
       const world = new World();
       const pod = world.pod('a');
-      const renew = () =>
+      const renew = (behindMs = ageMs) =>
         world.server.edit({
           holderIdentity: 'other',
           leaseDurationSeconds: 5,
-          renewTime: new Date(pod.wall() - ageMs).toISOString().replace('Z', '000Z'),
+          renewTime: new Date(pod.wall() - behindMs).toISOString().replace('Z', '000Z'),
         });
       renew();
       return { world, pod, renew };
@@ -81,6 +81,14 @@ describe('a LeaseMutex', () => {
       const start = pod.now();
       expect(await world.settled(pod.mutex().tryLock())).toBeNull();
       expect(pod.now() - start).toBeLessThan(1000);
+    });
+
+    it('returns null once an overdue holder renews the Lease', async () => {
+      const { world, pod, renew } = heldLease(6000);
+      const start = pod.now();
+      pod.after(1000, () => renew(0));
+      expect(await world.settled(pod.mutex().tryLock())).toBeNull();
+      expect(pod.now() - start).toBeLessThan(5000);
     });
 
     it('leaves the Lease to a live holder whose clock is behind', async () => {

@@ -1,5 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { RoundRobin } from '../../../src/entries/balancer.ts';
+import { ClosedError } from '../../../src/entries/core.ts';
+import { RequestError } from '../../../src/entries/host.ts';
 import { budget } from '../../support/budget.ts';
 import { fakeCluster } from './fake-cluster.ts';
 import { openRouterFixture } from './router-fixture.ts';
@@ -148,6 +150,30 @@ describe('the reads of a session', () => {
       'a duplicate',
     );
     expect(await serversOf(session.token)).toEqual(['a']);
+  });
+});
+
+describe('the error of `writeOn`', () => {
+  it.each([
+    ['unknown', 'passes it on', new ClosedError('the queue')],
+    ['failed', 'creates it', new RequestError('sold-out', 'none is left')],
+  ])('has the outcome %s if the work %s', async (outcome, _, error) => {
+    const { router } = await openRouterFixture();
+    await expect(router.writeOn(() => Promise.reject(error))).rejects.toMatchObject({ code: error.code, outcome });
+  });
+
+  it('has the outcome failed if the work has not begun', async () => {
+    const { a, router, time, polled } = await openRouterFixture();
+    a.state = 'refusing';
+    await polled();
+    expect(await time.rejection(router.writeOn(() => {}, { timeoutMs: 200 }))).toMatchObject({ outcome: 'failed' });
+  });
+
+  it("is the signal's own reason if the work throws that", async () => {
+    const { router } = await openRouterFixture();
+    const [caller, reason] = [new AbortController(), new ClosedError('the app')];
+    const work = () => (caller.abort(reason), caller.signal.throwIfAborted());
+    await expect(router.writeOn(work, { signal: caller.signal })).rejects.toBe(reason);
   });
 });
 

@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { FleetCache } from 'quorate/cache/fleet';
+import { VirtualClock } from 'quorate/testing';
+import { HotCache, type OwnerResponse } from '../../../src/traffic/cache/fleet/hot-cache.ts';
 import { keyOwnedBy, setUp } from './fleet-fixtures.ts';
 
 const key = keyOwnedBy('b');
@@ -72,4 +74,24 @@ describe.each([
     expect([c.status().hot.entries, await fetchBriefly(c)]).toEqual([0, 'TimeoutError']);
     await Promise.all([overtaken, clock.run(60_000)]);
   });
+});
+
+it('a hot cache does not store an expired value that arrives after its key was deleted', async () => {
+  const clock = new VirtualClock();
+  const expired = Promise.withResolvers<OwnerResponse<string>>();
+  const hot = new HotCache<string>(
+    { staleIfErrorMs: 10_000, clock },
+    {
+      clock,
+      hotTtlMs: undefined,
+      ownerTimeoutMs: 2000,
+      fetchFromOwner: (_key, _signal, wantsExpired) => (wantsExpired ? expired.promise : new Promise(() => {})),
+    },
+  );
+  hot.fetch(key).catch(() => {});
+  await clock.run(0);
+  hot.cache.delete(key);
+  expired.resolve({ value: 'old', isExpired: true, usableMs: 5000 });
+  await clock.run(0);
+  expect(hot.cache.status().entries).toBe(0);
 });

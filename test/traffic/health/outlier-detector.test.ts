@@ -504,3 +504,33 @@ it.each([
   for (const end of hanging) end(true);
   expect(events.at(-1)).toBe(`n0 consecutive-failures ${forMs}`);
 });
+
+describe('OutlierDetector: broken connections', () => {
+  function withConnections(options?: OutlierDetectorOptions) {
+    const { detector, time, events, passTo, send } = setUp(3, options);
+    /** Fails requests until the node is ejected, and waits for its return. Returns the length of the ejection. */
+    const eject = (connection: 'refused' | 'reset'): number => {
+      for (let i = 0; i < 5; i++) detector.beginAttempt('n1')(true, connection);
+      const forMs = Number(events.at(-1)!.split(' ')[2]);
+      passTo(time.now + forMs);
+      return forMs;
+    };
+    return { eject, send };
+  }
+
+  it('ejects a node that refuses connections for 1 to 5 s, and for 1 s again after a success', () => {
+    const { eject, send } = withConnections();
+    expect(Array.from({ length: 6 }, () => eject('refused'))).toEqual([1000, 2000, 3000, 4000, 5000, 5000]);
+    send('n1', 1, 0);
+    expect(eject('refused')).toBe(1000);
+  });
+
+  it('ejects a node for 30 s if it still resets connections after a short ejection', () => {
+    const { eject } = withConnections();
+    expect([eject('reset'), eject('reset')]).toEqual([1000, 30_000]);
+  });
+
+  it('ejects a node that refuses connections for `baseEjectionMs` if that is set', () => {
+    expect(withConnections({ baseEjectionMs: 20_000 }).eject('refused')).toBe(20_000);
+  });
+});

@@ -57,6 +57,16 @@ it.each([{}, { fetch: wrapped }])(
   },
 );
 
+it.each(['PUT', 'DELETE'])('a %s has an unknown outcome when its server stops after a redirect', async (method) => {
+  const server = createServer((_, response) => {
+    server.close();
+    response.writeHead(303, { location: '/thanks', connection: 'close' }).end();
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  await using api = balancedFetch({ servers: [`127.0.0.1:${(server.address() as AddressInfo).port}`], maxAttempts: 1 });
+  await expect(api.fetch('/order', { method })).rejects.toMatchObject({ outcome: 'unknown' });
+});
+
 it('a POST redirected with 307 is retried on another server when the target is draining', async () => {
   const target = await SmallServer.http((_, response) =>
     response.writeHead(503, { 'quorate-error': 'draining; failed' }).end(),
@@ -126,4 +136,13 @@ it('a streamed body follows a 303, but no other redirect', async () => {
   };
   expect(await upload(303)).toMatchObject({ method: 'GET', url: '/next' });
   await expect(upload(307)).rejects.toMatchObject({ outcome: 'unknown' });
+});
+
+it('a body from a generator is not sent again, empty, after a 307', async () => {
+  async function* chunks() {
+    yield Buffer.from('order');
+  }
+  await using api = balancedFetch({ servers: [(await redirecting(307, '/next')).node] });
+  const init = { method: 'POST', body: chunks() as never, duplex: 'half' } as const;
+  await expect(api.fetch('/order', init)).rejects.toMatchObject({ outcome: 'unknown' });
 });

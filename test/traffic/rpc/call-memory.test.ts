@@ -2,7 +2,7 @@ import v8 from 'node:v8';
 import * as fc from 'fast-check';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { defineService, implement, method, rpcServer, type, type RequestError } from '../../../src/entries/rpc.ts';
+import { defineService, implement, method, RequestError, rpcServer, type } from '../../../src/entries/rpc.ts';
 import { CallMemory } from '../../../src/traffic/rpc/call-memory.ts';
 import { messagePack } from '../../../src/traffic/rpc/codecs.ts';
 import { checkValue } from '../../../src/traffic/rpc/contract.ts';
@@ -48,6 +48,62 @@ describe('the memory of open calls', () => {
     const list: unknown[] = [];
     list.push({ list });
     expect(() => new CallMemory().reserveInput(list, false, 'none')).toThrow('nested deeper');
+  });
+});
+
+describe('a server with a small heap', () => {
+  const files = defineService('files', {
+    save: method({ input: type<Uint8Array>() }),
+    upload: method({ input: z.unknown(), output: type<number>(), stream: 'client' }),
+  });
+
+  async function setUp(save: () => Promise<void>) {
+    const scene = new Scene({ maxQueuedMessages: 10_000 });
+    const upload = async (items: AsyncIterable<unknown>) => (await Array.fromAsync(items, () => 0)).length;
+    shrinkHeap();
+    const server = await scene.server('a', implement(files, { save, upload }), { log() {} });
+    vi.restoreAllMocks(); // so that the transport decodes each message
+    return { scene, server, ...(await scene.client(['a'], { maxAttempts: 1 })).service(files) };
+  }
+
+  it.each(['succeeded', 'failed'])('holds exactly as many calls again after the first ones have %s', async (end) => {
+    let gate = Promise.withResolvers<void>();
+    const { scene, server, save } = await setUp(() => gate.promise);
+    async function fill(): Promise<number> {
+      gate = Promise.withResolvers<void>();
+      const calls = Array.from({ length: 1000 }, () => save(new Uint8Array(12_000)).catch(() => {}));
+      await scene.clock.run(10);
+      const { running } = server.status();
+      if (end === 'failed') gate.reject(new RequestError('sold-out', 'none is left'));
+      else gate.resolve();
+      await scene.settled(Promise.all(calls));
+      return running;
+    }
+    const held = await fill();
+    expect(held).toBeGreaterThan(500);
+    expect(held).toBeLessThan(1000);
+    expect(await fill()).toBe(held);
+  });
+
+  it('refuses calls below `maxCalls` once they fill its memory, even if their inputs are small', async () => {
+    const { scene, server, save } = await setUp(() => new Promise(() => {}));
+    for (let index = 0; index < 3500; index++) save(new Uint8Array()).catch(() => {});
+    await scene.clock.run(10);
+    expect(server.status().running).toBeLessThan(3500);
+    expect(await scene.rejection(save(new Uint8Array()))).toMatchObject({ code: 'overloaded', outcome: 'failed' });
+  });
+
+  it('reads a stream whose items together exceed its memory', async () => {
+    const { scene, upload } = await setUp(async () => {});
+    expect(await scene.settled(upload(Array.from({ length: 30 }, () => new Uint8Array(MIB / 2))))).toBe(30);
+  });
+
+  it('ends a stream with the outcome `unknown` if a later item does not fit', async () => {
+    const { scene, upload } = await setUp(async () => {});
+    expect(await scene.rejection(upload([1, objects(20_000)]))).toMatchObject({
+      code: 'too-large',
+      outcome: 'unknown',
+    });
   });
 });
 

@@ -6,8 +6,8 @@ const chat = defineService('chat', { wait: method({ timeoutMs: 60_000 }), watch:
 
 function setUp(maxCalls?: number) {
   const scene = new Scene({ maxQueuedMessages: 10_000 });
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const services = [implement(chat, { wait: () => promise, watch: () => promise.then(() => []) })];
+  let gate = Promise.withResolvers<void>();
+  const services = [implement(chat, { wait: () => gate.promise, watch: () => gate.promise.then(() => []) })];
   const server = rpcServer({ services, clock: scene.clock, log() {} });
   server.listen(scene.transport('server'), maxCalls === undefined ? {} : { maxCalls });
   const connect = async (id: string, options = {}) =>
@@ -19,7 +19,13 @@ function setUp(maxCalls?: number) {
     await scene.clock.run(10);
     return server.status().running - before;
   };
-  return { connect, start, finish: () => (resolve(), scene.clock.run(10)) };
+  /** Ends the running calls. */
+  const finish = () => {
+    gate.resolve();
+    gate = Promise.withResolvers<void>();
+    return scene.clock.run(10);
+  };
+  return { connect, start, finish };
 }
 
 it('by default, one client can make 6,000 slow calls at once', async () => {
@@ -48,5 +54,14 @@ it('calls that have ended no longer count', async () => {
   await finish();
   let served = 0;
   await start(3, () => wait().then(() => served++));
+  await finish();
   expect(served).toBe(3);
+});
+
+it('a peer keeps its whole share after its calls have ended', async () => {
+  const { connect, start, finish } = setUp(8);
+  const [a, b] = [await connect('a'), await connect('b')];
+  await start(6, () => a.wait());
+  await finish();
+  expect([await start(2, () => b.wait()), await start(9, () => a.wait())]).toEqual([2, 6]);
 });

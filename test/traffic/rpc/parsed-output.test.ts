@@ -11,6 +11,7 @@ import {
   rpcServer,
   type,
   type CallCodec,
+  type Method,
   type RpcServer,
   type RpcServerOptions,
 } from '../../../src/entries/rpc.ts';
@@ -111,6 +112,24 @@ describe('a stored idempotency key', () => {
     const middleware = [idempotencyKeys({ store: openStore(), owner: () => 'ann' })];
     await post(serve({ middleware }), 'card', keyed.metadata);
     expect(await (await connect('fetch', serve({ middleware }))).card(undefined, keyed)).toEqual(card);
+  });
+
+  /** Calls a new server that shares the store. */
+  function callKeyed(store: ReturnType<typeof openStore>, get: Method, output: unknown) {
+    const services = [implement(defineService('s', { get }), { get: () => output as never })];
+    const middleware = [idempotencyKeys({ store, owner: () => 'ann' })];
+    return post(rpcServer({ services, middleware }), 'get', keyed.metadata);
+  }
+
+  it('is replayed without the fields outside the schema, even if it was stored without that schema', async () => {
+    const store = openStore();
+    await callKeyed(store, method({ output: type() }), { name: 'Ann', hash: 'secret' });
+    expect(await callKeyed(store, method({ output: z.object({ name: z.string() }) }), null)).toEqual({ name: 'Ann' });
+  });
+
+  it('is replayed for a method without an output, even if its handler returns a value that cannot be stored', async () => {
+    const [store, result] = [openStore(), { ids: new Set([1]) }];
+    expect([await callKeyed(store, method(), result), await callKeyed(store, method(), result)]).toEqual([null, null]);
   });
 
   it('keeps the types of its output', async () => {

@@ -131,6 +131,12 @@ describe('an RPC server', () => {
     expect(warnings).toHaveLength(count);
   });
 
+  it("hides and reports the message of a state's refusal that is the server's fault", async () => {
+    const refusal = markCommandRefusal(new RequestError('unavailable', SECRET));
+    const { buy, reported } = await start('TCP', () => Promise.reject(refusal));
+    expect([(await errorOf(buy())).message.includes(SECRET), reported()]).toEqual([false, [SECRET]]);
+  });
+
   it("hides the message of another part's refusal that no handler wrote for callers", async () => {
     const { buy } = await start('TCP', () => Promise.reject(markCallResult(new QuorateError('conflict', SECRET))));
     const error = await errorOf(buy());
