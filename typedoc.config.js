@@ -75,6 +75,7 @@ export default {
       'PlainInput',
       'PlainParts',
       'PlainTest',
+      'UnlessBuffer',
     ],
     // of the machines of quorate/transaction/commit
     ...['Prepare', 'Voted', 'Begin', 'PromiseReply', 'Propose', 'AcceptedReply', 'Refused', 'End', 'Ended', 'Forget'],

@@ -1,5 +1,6 @@
 import { isTemporary } from '../../base/core/error-meaning.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
+import { dateAt } from '../../base/core/system.ts';
 import type { ApiCall } from '../../traffic/kubernetes/calls.ts';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
 import { KubernetesError } from '../../traffic/kubernetes/errors.ts';
@@ -75,7 +76,7 @@ export class RemoteLease {
     if (fingerprint !== this.#lastSeen.record) this.#lastSeen = { record: fingerprint, at: clock.now() };
     const durationMs = (lease.spec.leaseDurationSeconds ?? ttlMs / 1000) * 1000;
     const holder = sentAt < this.#lastSeen.at + durationMs ? holderOf(lease) : null;
-    const isRecent = clock.wall() < Date.parse(lease.spec.renewTime ?? '') + durationMs;
+    const isRecent = clock.wall() < dateAt(lease.spec.renewTime ?? 0).getTime() + durationMs;
     if (holder !== null && !isRecent) this.overdueRecord = fingerprint;
     return { lease, holder };
   }
