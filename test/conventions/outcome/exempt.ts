@@ -18,7 +18,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     PortTransport.connected PrimaryBackupNode.ready Projection.current Projection.status
     Projection.untilReady Projection.waitFor Queue.counts Queue.get Queue.health Queue.list Queue.result
     Queue.schedules Queue.whyWaiting RegisterNode.read RegisterNode.ready Registry.list Relay.idle Replica.applied
-    Replica.ready ReplicaRouter.read ReplicaRouter.readOn RunningReverseProxy.ready RpcClient.ready Settings.get
+    Replica.ready ReplicaRouter.read ReplicaRouter.readOn ReverseProxy.ready RpcClient.ready Settings.get
     Settings.history Shards.ownerOf SharedRateLimiter.look StoreSchedule.info Stream.groups Stream.status
     StreamTransport.connected Streams.streams Task.gather Tasks.failed Tasks.get TransactionOperator.count
     TransactionOperator.get TransactionOperator.list TransactionTable.count TransactionTable.get TransactionTable.list

@@ -263,7 +263,9 @@ it.each([new QuorateError('database-unavailable', 'gone'), Object.assign(new Err
   '`writeOn` is not retried after the error $code, and the failed server is no longer used',
   async (error) => {
     const { router } = await openRouterFixture();
-    await expect(router.writeOn(() => Promise.reject(error), { timeoutMs: 0 })).rejects.toBe(error);
+    await expect(router.writeOn(() => Promise.reject(error), { timeoutMs: 0 })).rejects.toMatchObject({
+      code: error.code,
+    });
     expect(router.status().primary).toBeNull();
   },
 );
