@@ -44,7 +44,7 @@ export function fieldOf(thrown: unknown, name: string): unknown {
  * `toString`, and a state function may throw such an argument. The result is well-formed, so that it can be encoded.
  */
 function safeString(value: unknown): string {
-  return tryOrUndefined(() => String(value).toWellFormed()) ?? 'an object without a text';
+  return tryOrUndefined(() => String(value).toWellFormed()) ?? 'an unprintable object';
 }
 
 /** Whether the error is a write to a frozen object, judged by V8's messages. */

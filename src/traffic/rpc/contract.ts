@@ -275,7 +275,7 @@ const MAX_DESCRIBED_ISSUES = 10;
 /** Limits on one issue, whose message and path may quote the input. */
 const [MAX_MESSAGE_LENGTH, MAX_KEY_LENGTH, MAX_PATH_LENGTH] = [256, 64, 32];
 
-/** Describes the first issues of a value, in a text of bounded length. */
+/** Describes the first issues of a value, in a string of bounded length. */
 export function summarizeIssues(issues: readonly SchemaIssue[]): string {
   const more = issues.length - MAX_DESCRIBED_ISSUES;
   return describeIssues(issues.slice(0, MAX_DESCRIBED_ISSUES).map(plainIssue)) + (more > 0 ? `; and ${more} more` : '');

@@ -45,9 +45,9 @@ describe('a command that throws', () => {
     ...['code', 'message', 'details'].map((field): [string, unknown, string] => [
       `an error with a getter of ${field} that throws`,
       Object.defineProperty(new TypeError('no'), field, { get: () => expect.unreachable() }),
-      field === 'message' ? 'an object without a text' : 'no',
+      field === 'message' ? 'an unprintable object' : 'no',
     ]),
-    ['an object that cannot be converted to a string', { toString: 1 }, 'an object without a text'],
+    ['an object that cannot be converted to a string', { toString: 1 }, 'an unprintable object'],
   ])('rejects with the code `rejected` after throwing %s', (_, thrown, message) => {
     const log = stateWith(() => {
       throw thrown;
