@@ -31,15 +31,21 @@ export interface FieldInfo extends Pick<Field, 'name' | 'repeated' | 'required'>
   readonly hasPresence: boolean;
   /** The names of the other fields in its `oneof`. */
   readonly oneofSiblings: readonly string[];
+  /** The cache of {@link nestedLayoutOf}. */
+  nested: Layout | undefined;
 }
 
 /** The fields of a message type, indexed once. */
 export interface Layout {
   /** The full name of the message type. */
   readonly typeName: string;
+  /** The list of `protobufjs` that this layout was computed from. */
+  readonly source: readonly Field[];
   /** One entry for each field of the message. */
   readonly slots: readonly FieldInfo[];
   readonly required: readonly FieldInfo[];
+  /** The fields that a decoded message always has. */
+  readonly withoutPresence: readonly FieldInfo[];
   readonly byId: Readonly<Record<number, FieldInfo | undefined>>;
   /** The fields by JSON name and by `.proto` name, both of which ProtoJSON accepts. */
   readonly byJsonKey: ReadonlyMap<string, FieldInfo>;
@@ -59,14 +65,22 @@ export function layoutOf(type: MessageType): Layout {
   return layout;
 }
 
+/** The layout of a field's message type, without a lookup for each value. */
+export function nestedLayoutOf(info: FieldInfo): Layout {
+  const type = info.message!;
+  return info.nested?.source === type.fieldsArray ? info.nested : (info.nested = layoutOf(type));
+}
+
 function createLayout(type: MessageType): Layout {
   const slots = Object.entries(type.fields).map(fieldInfoOf); // keys are interned strings, which are faster to look up
   const entriesBy = <Key>(keyOf: (field: Field) => Key) => slots.map((info) => [keyOf(info.field), info] as const);
   const name = wellKnownName(type);
   return {
     typeName: type.fullName,
+    source: type.fieldsArray,
     slots,
     required: slots.filter(({ required }) => required),
+    withoutPresence: slots.filter(({ hasPresence }) => !hasPresence),
     byId: Object.fromEntries(entriesBy(({ id }) => id)),
     byJsonKey: new Map([...entriesBy(protoNameOf), ...entriesBy(jsonNameOf)]),
     names: new Set(Object.keys(type.fields)),
@@ -105,5 +119,6 @@ function fieldInfoOf([name, field]: [string, Field]): FieldInfo {
     roundsKeys: keyType?.endsWith('64') === true && !hasLong(field),
     hasPresence: !repeated && keyType === undefined && Boolean(message ?? field.hasPresence),
     oneofSiblings: partOf?.oneof.filter((other) => other !== name) ?? [],
+    nested: undefined,
   };
 }

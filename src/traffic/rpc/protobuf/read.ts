@@ -2,7 +2,7 @@
 import { isBytes } from '../../../base/core/bytes.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
 import { BYTE_ARRAY_BYTES, HeapQuota, OBJECT_BYTES } from '../heap-quota.ts';
-import { layoutOf, type Layout, type FieldInfo } from './layout.ts';
+import { layoutOf, nestedLayoutOf, type Layout, type FieldInfo } from './layout.ts';
 import type { MessageType } from './reflected.ts';
 import { DELIMITED, GROUP, malformedError, WireReader } from './wire-reader.ts';
 
@@ -42,6 +42,8 @@ const MIN_COUNTED_BYTES = 4096;
 /** The estimated memory of a field, or of an item of a list. */
 const FIELD_BYTES = 16;
 
+const MAX_FIELD_ID = 2 ** 29 - 1;
+
 /** Decodes without rounding integers or filling in optional fields. */
 export const LOSSLESS_DECODING: ProtoDecodeOptions = { int64: 'bigint' };
 
@@ -53,7 +55,8 @@ export const LOSSLESS_DECODING: ProtoDecodeOptions = { int64: 'bigint' };
 export function readMessage(type: MessageType, bytes: Uint8Array, options: ProtoDecodeOptions): MessageValues {
   // Use a plain `Uint8Array` view, so that decoded bytes fields are not Buffers.
   const wire = new WireReader(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length));
-  return readFields(type, wire, bytes.length < MIN_COUNTED_BYTES ? options : { ...options, heap: new HeapQuota() });
+  const counting = bytes.length < MIN_COUNTED_BYTES ? options : { ...options, heap: new HeapQuota() };
+  return readFields(layoutOf(type), wire, counting);
 }
 
 /**
@@ -62,16 +65,20 @@ export function readMessage(type: MessageType, bytes: Uint8Array, options: Proto
  * @param existing - the value from an earlier occurrence of the same field, which Protobuf requires to be merged
  */
 function readFields(
-  type: MessageType,
+  layout: Layout,
   wire: WireReader,
   options: ProtoDecodeOptions,
   existing?: unknown,
   groupTag?: number,
 ): MessageValues {
-  const layout = layoutOf(type);
   const values = (existing as MessageValues | undefined) ?? defaultsOf(layout, options);
   if (groupTag !== undefined) readGroup(layout, wire, groupTag, values, options);
-  else while (wire.hasMore) readField(layout, wire, wire.tag(), values, options);
+  else
+    for (let highestId = existing === undefined ? 0 : MAX_FIELD_ID; wire.hasMore;) {
+      const tag = wire.tag();
+      readField(layout, wire, tag, values, options, highestId);
+      highestId = Math.max(highestId, tag >>> 3);
+    }
   for (const { name } of layout.required)
     if (!Object.hasOwn(values, name)) throw malformedError(`lacks its required field ${name}`);
   return values;
@@ -88,19 +95,18 @@ function readGroup(
   values: MessageValues,
   options: ProtoDecodeOptions,
 ): void {
-  wire.group(opening, (tag) => readField(layout, wire, tag, values, options));
+  wire.group(opening, (tag) => readField(layout, wire, tag, values, options, MAX_FIELD_ID));
 }
 
 /** Creates a message with default values, because Protobuf omits zeros and empty strings on the wire. */
-function defaultsOf({ slots: fieldInfos }: Layout, options: ProtoDecodeOptions): MessageValues {
+function defaultsOf({ slots, withoutPresence }: Layout, options: ProtoDecodeOptions): MessageValues {
   const values: MessageValues = {};
-  options.heap?.spend(OBJECT_BYTES + FIELD_BYTES * fieldInfos.length);
-  for (const info of fieldInfos) {
+  options.heap?.spend(OBJECT_BYTES + FIELD_BYTES * slots.length);
+  for (const info of options.fillsOptional === true ? slots : withoutPresence) {
     if (info.repeated || info.key !== undefined) options.heap?.spend(OBJECT_BYTES);
     if (info.repeated) values[info.name] = [];
     else if (info.key !== undefined) values[info.name] = {};
-    else if (!info.hasPresence || (options.fillsOptional === true && canBeFilled(info)))
-      values[info.name] = defaultOf(info, options);
+    else if (!info.hasPresence || canBeFilled(info)) values[info.name] = defaultOf(info, options);
   }
   return values;
 }
@@ -151,6 +157,9 @@ function defaultOf(info: FieldInfo, options: ProtoDecodeOptions): unknown {
 /**
  * Decodes one field into `values`. A field with the wrong wire type is treated as unknown, as the specification
  * requires.
+ *
+ * @param highestId - no field with a higher number has been read. Encoders write fields in ascending order, so this
+ *   saves most lookups of an earlier value to merge or replace
  */
 function readField(
   layout: Layout,
@@ -158,8 +167,10 @@ function readField(
   tag: number,
   values: MessageValues,
   options: ProtoDecodeOptions,
+  highestId: number,
 ): void {
-  const info = layout.byId[tag >>> 3];
+  const id = tag >>> 3;
+  const info = layout.byId[id];
   if (info === undefined) return readUnknown(layout, wire, tag, values, options);
   const { name } = info;
   const wireType = tag & 7;
@@ -169,9 +180,11 @@ function readField(
     info.key === undefined && (wireType === GROUP ? info.field.delimited : wireType === wireTypeOf(info));
   if (isOneValue && info.repeated) (values[name] as unknown[]).push(readValue(info, wire, tag, options));
   else if (isOneValue) {
-    for (const sibling of info.oneofSiblings)
-      if (values[sibling] !== undefined) Reflect.deleteProperty(values, sibling);
-    const existing = info.message !== undefined && Object.hasOwn(values, name) ? values[name] : undefined;
+    if (highestId > 0)
+      for (const sibling of info.oneofSiblings)
+        if (values[sibling] !== undefined) Reflect.deleteProperty(values, sibling);
+    const isMerged = id <= highestId && info.message !== undefined && Object.hasOwn(values, name);
+    const existing = isMerged ? values[name] : undefined;
     values[name] = readValue(info, wire, tag, options, existing);
   } else if (wireType === DELIMITED && info.repeated) {
     const list = values[name] as unknown[];
@@ -235,9 +248,9 @@ function readValue(
   options: ProtoDecodeOptions,
   existing?: unknown,
 ): unknown {
-  const { scalar, message } = info;
-  if ((tag & 7) === GROUP) return readFields(message!, wire, options, existing, tag);
-  if (scalar === undefined) return readFields(message!, wire.nested(), options, existing);
+  const { scalar } = info;
+  if ((tag & 7) === GROUP) return readFields(nestedLayoutOf(info), wire, options, existing, tag);
+  if (scalar === undefined) return readFields(nestedLayoutOf(info), wire.nested(), options, existing);
   const value = scalar.read(wire);
   if (info.repeated || typeof value === 'object')
     options.heap?.spend(typeof value === 'object' ? 3 * OBJECT_BYTES : FIELD_BYTES);
