@@ -19,17 +19,18 @@ export type UnlessBuffer<V, Otherwise> = { probe: true } extends { readonly [Nam
   ? unknown
   : Otherwise;
 
-type Buffers<V, Depth extends unknown[] = []> = unknown extends V
-  ? never
-  : V extends NodeBuffer
-    ? 'buffer'
-    : Depth['length'] extends 6
-      ? never
-      : V extends readonly (infer Item)[]
-        ? Buffers<Item, [...Depth, 0]>
-        : V extends Leaf | NeverPlain
-          ? never
-          : { [Name in keyof V]-?: Buffers<V[Name], [...Depth, 0]> }[keyof V];
+type Buffers<V, Depth extends unknown[] = []> =
+  Uint8Array<ArrayBuffer> extends V
+    ? never
+    : V extends NodeBuffer
+      ? 'buffer'
+      : Depth['length'] extends 6
+        ? never
+        : V extends readonly (infer Item)[]
+          ? Buffers<Item, [...Depth, 0]>
+          : V extends Leaf | NeverPlain
+            ? never
+            : { [Name in keyof V]-?: Buffers<V[Name], [...Depth, 0]> }[keyof V];
 
 /** Requires each of the named functions to return a {@link Plain} result. */
 export type PlainResults<F> = { readonly [Name in keyof F]: PlainFunction<F[Name]> };

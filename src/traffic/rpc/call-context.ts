@@ -142,8 +142,8 @@ export class ServedCall implements CallContext, ObservableCall {
   isRunning = true;
   /** The handler's return value, before middleware changed it. */
   returned: unknown;
-  /** The result of the output schema, until the middleware has returned. */
-  parsed: unknown;
+  /** The results of the method's output schema, which middleware may return again, as a cache does. */
+  parsedOutputs: WeakSet<object> | undefined;
   /** Applies the method's output schema, if it has one. */
   parseOutput: ((output: unknown) => unknown) | undefined;
   /** Whether a logging middleware records this call's error. */
@@ -194,6 +194,12 @@ export class ServedCall implements CallContext, ObservableCall {
   holdInput(input: unknown): void {
     this.releaseInput();
     if (!this.#isEnded) this.#inputBytes = this.#memory.reserveInput(input, this.#hasInputSchema, this.stream);
+  }
+
+  /** Records that an output has been through the method's schema, and returns it. */
+  asParsed(output: unknown): unknown {
+    if (typeof output === 'object' && output !== null) this.parsedOutputs?.add(output);
+    return output;
   }
 
   releaseInput(): void {

@@ -105,6 +105,8 @@ export interface RpcClientStatus {
 /** A client that calls RPC services over a transport. Create one with {@link rpcClient}. */
 export class RpcClient implements AsyncDisposable {
   readonly #endpoint: Endpoint;
+  readonly #restartProbe: ServerProbe;
+  readonly #reconnected = (id: NodeId): void => void this.#servers.restoreOnceServing(id, this.#restartProbe);
   readonly #addresses: TransportAddresses;
   readonly #servers: RpcServerList;
   readonly #clock: Clock;
@@ -128,7 +130,8 @@ export class RpcClient implements AsyncDisposable {
       throw error;
     }
     this.#endpoint.addClient(this);
-    this.#endpoint.requests.onPeerUp.add(this.#servers.reconnected);
+    this.#restartProbe = new ServerProbe(this.#endpoint, this.#clock);
+    this.#endpoint.requests.onPeerUp.add(this.#reconnected);
     if (maxCalls !== undefined) this.#endpoint.requests.limitPending(maxCalls);
     const createSender = (preferred: readonly CallCodec[]): TransportSender =>
       new TransportSender(this.#endpoint, preferred, settings);
@@ -183,7 +186,8 @@ export class RpcClient implements AsyncDisposable {
    * twice.
    */
   async close(): Promise<void> {
-    this.#endpoint.requests.onPeerUp.delete(this.#servers.reconnected);
+    this.#endpoint.requests.onPeerUp.delete(this.#reconnected);
+    this.#restartProbe.stop();
     this.#servers.close();
     this.#addresses.close();
     await this.#endpoint.removeClient(this);

@@ -56,17 +56,28 @@ export function outputStepsOf(schema: AnySchema): OutputSteps {
  */
 export function withoutUnknownFields(parse: (output: unknown) => unknown, output: unknown): Promise<unknown> {
   return Promise.try(parse, output).then(
-    (parsed) => pickLike(output, parsed),
+    (parsed) => pickerOf([parsed])(output),
     () => output, // a transform may reject its own result
   );
 }
 
-/** The parts of `value` whose keys are also in `model`. */
-function pickLike(value: unknown, model: unknown): unknown {
-  if (!isContainer(value) || !isContainer(model) || Array.isArray(value) !== Array.isArray(model)) return value;
-  if (Array.isArray(value)) return value.map((item, index) => pickLike(item, model[index]));
-  const kept = Object.keys(value).filter((key) => Object.hasOwn(model, key));
-  return Object.fromEntries(kept.map((key) => [key, pickLike(value[key], model[key])]));
+/**
+ * Returns a function that keeps the keys of a value that any of the models has. The items of a list share their models,
+ * since a schema may reorder them.
+ */
+function pickerOf(models: readonly unknown[]): (value: unknown) => unknown {
+  const [lists, records] = [models.filter(Array.isArray), models.filter(isRecord)];
+  const pickItem = lists.length > 0 ? pickerOf(lists.flat()) : undefined;
+  const entries = Map.groupBy(records.flatMap(Object.entries), ([key]) => key);
+  const fields = [...entries].map(([key, found]) => [key, pickerOf(found.map(([, field]) => field))] as const);
+  return (value) => {
+    if (Array.isArray(value)) return pickItem ? value.map(pickItem) : value;
+    if (typeof value !== 'object' || value === null || records.length === 0) return value;
+    if (isDate(value) || isBytes(value)) return value;
+    const kept = fields.filter(([key]) => key in value);
+    if (kept.length === 0 && fields.length > 0 && records.length === 1) return records[0]; // reshaped, as a `Struct` is
+    return Object.fromEntries(kept.map(([key, pick]) => [key, pick(Reflect.get(value, key))]));
+  };
 }
 
 function formatParsed(schema: AnySchema, parsed: unknown, call: ServedCall): unknown {
@@ -120,6 +131,10 @@ function isEqual(a: unknown, b: unknown): boolean {
   if (!isContainer(a) || !isContainer(b) || Array.isArray(a) !== Array.isArray(b)) return false;
   const keys = Object.keys(a);
   return keys.length === Object.keys(b).length && keys.every((key) => key in b && isEqual(a[key], b[key]));
+}
+
+function isRecord(value: unknown): value is object {
+  return isContainer(value) && !Array.isArray(value);
 }
 
 function isContainer(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -155,6 +155,7 @@ function withOutputSteps(
 ): Handler<CallContext> {
   const { parse, format } = outputStepsOf(method.output);
   const isStream = streamsOutput(method.stream);
+  const parsedOutputs = parse && !isStream && middleware.length > 0 ? new WeakSet<object>() : undefined;
   let parsing = handler;
   if (isStream) {
     parsing = (input, context) => {
@@ -167,22 +168,22 @@ function withOutputSteps(
   } else if (parse !== undefined || method.output === NO_OUTPUT) {
     const parseOrDrop = parse ?? ((): void => {});
     parsing = (input, context) =>
-      andThen(andThen(handler(input, context), parseOrDrop), (parsed) => (asServedCall(context).parsed = parsed));
+      andThen(andThen(handler(input, context), parseOrDrop), (parsed) => asServedCall(context).asParsed(parsed));
   }
   const composed = compose(middleware, withValidation(method, parsing));
   // The output of a stream is only the number of items sent. The items themselves are formatted above.
   const formatResult = isStream ? wrapOutput : format;
   const finish = (output: unknown, call: ServedCall): unknown => {
     if (output === undefined && middleware.length > 0) call.warnIfOutputLost();
-    const isSubstitute = parse !== undefined && !isStream && output !== call.parsed;
-    call.parsed = undefined;
+    const isSubstitute = typeof output === 'object' && output !== null && parsedOutputs?.has(output) === false;
     if (!isSubstitute) return formatResult(output, call);
-    return withoutUnknownFields(parse, output).then((picked) => format(picked, call));
+    return withoutUnknownFields(parse!, output).then((picked) => format(picked, call));
   };
   return (input, context) => {
     const call = asServedCall(context);
     const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(call.asArrived));
     call.parseOutput = parse;
+    call.parsedOutputs = parsedOutputs;
     const output = composed(isUndefined ? undefined : input, call);
     return isPromise(output) ? Promise.resolve(output).then((value) => finish(value, call)) : finish(output, call);
   };

@@ -18,6 +18,7 @@ import type { AnyBalancer } from './attempts.ts';
 import type { RpcClientStatus } from './client.ts';
 import { markCallError } from './errors.ts';
 import type { ClientSettings } from './service-client.ts';
+import type { ServerProbe } from './server-probe.ts';
 
 /**
  * The servers of a client: a list of node ids, a record of addresses by id, or a source of changing lists, such as
@@ -218,10 +219,10 @@ export class RpcServerList {
     for (const id of this.#avoidedServers.keys()) this.#restore(id);
   };
 
-  /** Restores an avoided server that has connected again, since it has probably restarted. */
-  readonly reconnected = (id: NodeId): void => {
-    if (this.#avoidedServers.has(id)) this.#restore(id);
-  };
+  /** Restores an avoided server that has connected again, as soon as it answers. It may connect before it listens. */
+  async restoreOnceServing(id: NodeId, probe: ServerProbe): Promise<void> {
+    if (await probe.repeat(id, () => this.#avoidedServers.has(id))) this.#restore(id);
+  }
 
   #restore(id: NodeId): void {
     this.#avoidedServers.get(id)?.();

@@ -47,6 +47,23 @@ it('a client uses a server again as soon as it has restarted', async () => {
   expect(client.status().servers).toEqual([{ id: 'a', isAvoided: false }]);
 });
 
+it('a client avoids a restarted server until it listens', async () => {
+  const time = new VirtualTime();
+  const { clock } = time;
+  const network = new MemoryNetwork({ clock });
+  const [first, server] = [network.transport('a'), rpcServer({ services, clock })];
+  server.listen(first);
+  const client = rpcClient({ transport: network.transport('client'), servers: ['a'], clock });
+  await time.settled(client.service(math).echo(1));
+  await time.settled(server.close().then(() => first.close()));
+  const second = network.transport('a');
+  await clock.run(1500);
+  expect(client.status().servers).toEqual([{ id: 'a', isAvoided: true }]);
+  rpcServer({ services, clock }).listen(second);
+  await clock.run(2500);
+  expect(client.status().servers).toEqual([{ id: 'a', isAvoided: false }]);
+});
+
 /** Closes a server with one caller, and counts the notices. The notices fail with `code`, if it is given. */
 async function countNotices(code: string | undefined): Promise<number> {
   const time = new VirtualTime();

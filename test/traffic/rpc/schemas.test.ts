@@ -29,8 +29,9 @@ it('an input cannot be declared as a Buffer, since bytes arrive as a Uint8Array'
     method({ input: type<Buffer>(), stream: 'client' }),
     // @ts-expect-error -- a Buffer in a list
     method({ input: type<{ files: { data?: Buffer }[] }>() }),
+    method({ input: type<{ data: Buffer | Uint8Array | string }>() }),
     method({ input: type<{ data: Uint8Array; at: Date }>(), output: type<Buffer>() }),
     generic<string>(),
   ];
-  expect(methods.map(({ stream }) => stream)).toEqual(['client', 'none', 'none', 'none']);
+  expect(methods.map(({ stream }) => stream)).toEqual(['client', 'none', 'none', 'none', 'none']);
 });

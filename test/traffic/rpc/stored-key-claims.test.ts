@@ -62,7 +62,15 @@ function open() {
   const same = (value: unknown) => value;
   /** Starts a call whose handler returns or throws `output` after `ms`. Its `result` is an output or an error code. */
   function start(output: unknown, { ms = 0, name = 'k', begins = true, inputSum = 0, fields = {} } = {}) {
-    const context = { result: 'pending' as unknown, hasBegun: false, report, asSent: same, causeOf: same, ...fields };
+    const context = {
+      result: 'pending' as unknown,
+      hasBegun: false,
+      report,
+      asSent: same,
+      asParsed: same,
+      causeOf: same,
+      ...fields,
+    };
     const run = async () => {
       context.hasBegun = begins;
       await sleep(clock, ms);
@@ -316,7 +324,7 @@ async function startCutOff(store: SlowStore, ms: number) {
     delete: (...args) => store.delete(...args),
     list: (...args) => store.list(...args),
   };
-  const context = { report() {}, asSent: String } as unknown as ServedCall;
+  const context = { report() {}, asSent: String, asParsed: String } as unknown as ServedCall;
   const run = () => sleep(store.clock, ms).then(() => 'first');
   void new StoredKeys(view, store.clock, TTL_MS).once({ name: 'k', inputSum: 0, context, run });
   await store.clock.run(100);
@@ -355,7 +363,7 @@ it('a live call is not declared stopped while the store refuses writes', async (
 it('eight servers share the sweep of expired keys', async () => {
   const { store, clock } = open();
   const servers = Array.from({ length: 8 }, () => new StoredKeys(store, clock, TTL_MS));
-  const [deletes, context] = [vi.spyOn(store, 'delete'), { asSent: String } as unknown as ServedCall];
+  const [deletes, context] = [vi.spyOn(store, 'delete'), { asSent: String, asParsed: String } as unknown as ServedCall];
   for (let i = 0; i < 100; i++) {
     void servers[i % 8]!.once({ name: String(i), inputSum: 0, context, run: () => 1 });
     await clock.run(2000);

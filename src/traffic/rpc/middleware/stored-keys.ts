@@ -133,7 +133,7 @@ export class StoredKeys {
       if (record.name !== name || record.inputSum !== inputSum) throw keyReused();
       if (record.response !== undefined) {
         context.hasBegun = true;
-        return replay(record.response, context.parseOutput);
+        return context.asParsed(await replay(record.response, context.parseOutput));
       }
       if (this.#isClaimantDead(record))
         throw resultNotKept(`by a call whose server stopped before it ended; ${CHECK_EFFECT_HINT}`);

@@ -1,5 +1,6 @@
 import type { Codec } from '../../../base/core/codec.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { isPlain } from '../../../base/core/is-plain.ts';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { checkSchema, type SchemaResult } from '../../../base/core/standard-schema.ts';
@@ -26,6 +27,7 @@ import {
   type ProtobufRoot,
 } from './codec.ts';
 import { jsonSchemaOf } from './json/schema.ts';
+import { layoutOf } from './layout.ts';
 import { nameOf, prepare, type MessageType, type Service, type ServiceMethod } from './reflected.ts';
 import { writeMessage } from './write.ts';
 
@@ -212,16 +214,34 @@ function createSchema(
     validate: (value: unknown) => validate(value, decoded.has(value as object)),
     jsonSchema: { input: describe, output: describe },
   } as const;
-  const validateOutput = (value: unknown) => andThen(validate(value, false), (result) => checkFields(type, result));
-  const ofHandler = { '~standard': { ...standard, validate: validateOutput } };
   const hasUserSchema = userSchema !== undefined && !isUnchecked(userSchema);
+  const validateOutput = (value: unknown) =>
+    andThen(validate(value, false), (result) => (hasUserSchema ? checkFields(type, result) : result));
+  const ofHandler = { '~standard': { ...standard, validate: validateOutput } };
   return { '~standard': standard, message: { hasUserSchema, codecs, ofHandler } };
 }
 
 /** Rejects the result of a transform that has created a key outside the message, which Protobuf would drop. */
-function checkFields({ name, fields }: MessageType, result: SchemaResult<unknown>): SchemaResult<unknown> {
-  if (result.issues !== undefined) return result;
-  const key = Object.keys(Object(result.value) as object).find((own) => !Object.hasOwn(fields, own));
-  if (key === undefined) return result;
-  return { issues: [{ message: `is not a field of ${name}; move this transform to the caller`, path: [key] }] };
+function checkFields(type: MessageType, result: SchemaResult<unknown>): SchemaResult<unknown> {
+  const path = result.issues === undefined ? findForeignKey(type, result.value) : undefined;
+  if (path === undefined) return result;
+  return { issues: [{ message: `is not a field of its message; move this transform to the caller`, path }] };
+}
+
+/** The path of the first key that is not a field of its message. */
+function findForeignKey(type: MessageType | undefined, value: unknown): string[] | undefined {
+  if (type === undefined || typeof value !== 'object' || value === null || !isPlain(value)) return undefined;
+  const { names, slots, wellKnownType } = layoutOf(type);
+  if (wellKnownType !== undefined) return undefined;
+  const foreign = Object.keys(value).find((key) => !names.has(key));
+  if (foreign !== undefined) return [foreign];
+  for (const { name, message, repeated, key } of slots) {
+    if (message === undefined) continue;
+    const field = (value as Record<string, object | undefined>)[name];
+    for (const item of repeated || key !== undefined ? Object.values(field ?? {}) : [field]) {
+      const path = findForeignKey(message, item);
+      if (path !== undefined) return [name, ...path];
+    }
+  }
+  return undefined;
 }

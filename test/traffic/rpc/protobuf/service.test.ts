@@ -185,12 +185,18 @@ describe('protobufCodec', () => {
   });
 });
 
-it('a server fails a call whose output schema creates a key outside the message', async () => {
-  const output = z.object({ cents: z.number() }).transform(({ cents }) => ({ euros: cents / 100 }));
-  const file = rootOf('service Till { rpc Sum(Money) returns (Money); } message Money { int32 cents = 1; }');
+const inEuros = z.object({ cents: z.number() }).transform(({ cents }) => ({ euros: cents / 100 }));
+
+it.each([
+  ['the message', inEuros],
+  ['a nested message', z.object({ parts: z.array(inEuros) })],
+])('a server fails a call whose output schema creates a key outside %s', async (_, output) => {
+  const file = rootOf(
+    'service Till { rpc Sum(Money) returns (Money); } message Money { int32 cents = 1; repeated Money parts = 2; }',
+  );
   const till = protobufService(file, 'Till', { methods: { sum: method({ output }) } });
   const errors: unknown[] = [];
-  const services = [implement(till, { sum: () => ({ cents: 500 }) })];
+  const services = [implement(till, { sum: () => ({ cents: 500, parts: [{ cents: 500 }] }) })];
   const handle = httpHandler(rpcServer({ services, onError: (error) => errors.push(error) }));
   const headers = { 'content-type': 'application/json', 'connect-protocol-version': '1' };
   const response = await handle(new Request('http://a/Till/Sum', { method: 'POST', headers, body: '{}' }));
