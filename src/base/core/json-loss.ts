@@ -1,4 +1,5 @@
 /** Encodes users' values as JSON. Refuses the parts that JSON loses, and warns of those whose type it changes. */
+import { isDate } from './date.ts';
 import { QuorateError } from './errors.ts';
 import { warnerOf, type WarningOwner } from './report.ts';
 
@@ -39,8 +40,7 @@ export function encodeJson<Text>(value: unknown, target: JsonTarget, stringify: 
   return text;
 }
 
-/** The second half of {@link encodeJson}, for a value that was encoded elsewhere. */
-export function checkJsonChange(value: unknown, { label, scope = '', owner, isTyped, isResult }: JsonTarget): void {
+function checkJsonChange(value: unknown, { label, scope = '', owner, isTyped, isResult }: JsonTarget): void {
   const first = findJsonChange(value, isTyped);
   if (first === undefined) return;
   const loss = findJsonChange(value, false); // a harmless `Date` must not hide lost data
@@ -54,34 +54,39 @@ function describeChange(label: string, { problem, path }: Change): string {
   return `${label} has ${problem}${where}; convert it to plain data`;
 }
 
-/** Finds the first part that JSON changes. The value must not be circular. See {@link JsonTarget.isTyped}. */
-export function findJsonChange(value: unknown, isTyped: boolean): Change | undefined {
+/**
+ * Finds the first part that JSON changes. The value must not be circular. See {@link JsonTarget.isTyped}.
+ *
+ * @param keepsDates - whether the reader restores a valid `Date`
+ */
+export function findJsonChange(value: unknown, isTyped: boolean, keepsDates = false): Change | undefined {
   if (typeof value === 'number')
     return Number.isFinite(value) ? undefined : changeOf(`${value}, which comes back as null`);
   if (typeof value === 'function' || typeof value === 'symbol')
     return isTyped ? changeOf(`a ${typeof value}, which is not stored`) : undefined;
   if (typeof value !== 'object' || value === null) return undefined;
-  if (Array.isArray(value)) return findInArray(value, isTyped);
+  if (Array.isArray(value)) return findInArray(value, isTyped, keepsDates);
   const fields = value as Readonly<Record<string, unknown>>;
   const hasToJson = typeof fields['toJSON'] === 'function';
   if (hasToJson || Object.getPrototypeOf(value) !== Object.prototype) {
+    if (keepsDates && isDate(value)) return Number.isNaN(Number(value)) ? changeOf('an invalid Date') : undefined;
     const problem = (hasToJson ? undefined : lossOf(value)) ?? (isTyped ? conversionOf(value, hasToJson) : undefined);
     if (problem !== undefined) return changeOf(problem);
     if (hasToJson || ArrayBuffer.isView(value)) return undefined;
   }
   for (const key of Object.keys(fields)) {
-    const change = findJsonChange(fields[key], isTyped);
+    const change = findJsonChange(fields[key], isTyped, keepsDates);
     if (change !== undefined) return changeOf(change.problem, `.${key}${change.path}`);
   }
   return undefined;
 }
 
-function findInArray(items: readonly unknown[], isTyped: boolean): Change | undefined {
+function findInArray(items: readonly unknown[], isTyped: boolean, keepsDates: boolean): Change | undefined {
   for (let index = 0; index < items.length; index++) {
     const isMissing = isTyped && items[index] === undefined;
     const change = isMissing
       ? changeOf('undefined in an array, which comes back as null')
-      : findJsonChange(items[index], isTyped);
+      : findJsonChange(items[index], isTyped, keepsDates);
     if (change !== undefined) return changeOf(change.problem, `[${index}]${change.path}`);
   }
   return undefined;

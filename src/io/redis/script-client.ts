@@ -52,6 +52,7 @@ export class ScriptClient {
   readonly #closed = new AbortController();
   readonly #timeout: AdaptiveTimeout;
   #isListening = false;
+  #mayEvict = false;
 
   /** @param keys - the Redis keys that each call passes. The first key is also the name of the channel. */
   constructor(Redis: RedisClient, settings: ScriptSettings, lua: string, keys: readonly string[]) {
@@ -92,15 +93,32 @@ export class ScriptClient {
   /** Describes the settings of the server that may cause data loss. @param dataName - such as `jobs` */
   findDataLossRisks(dataName: string): Promise<readonly string[]> {
     return this.#calls.run(undefined, async (signal) => {
-      const policy = await this.#connections.evictionPolicy(signal);
+      this.#mayEvict = (await this.#connections.evictionPolicy(signal)) !== null;
       const isAofDisabled = /^aof_enabled:0/m.test(await this.#connections.info('persistence', signal));
-      return [
-        policy &&
-          `Redis has maxmemory-policy ${policy}, so it may throw away all ${dataName} when it is full; set it to noeviction`,
-        isAofDisabled &&
-          `Redis has appendonly no, so a restart loses all ${dataName} since its last snapshot, if any; set it to yes`,
-      ].filter((risk) => typeof risk === 'string');
+      const risk = `Redis has appendonly no, so a restart loses all ${dataName} since its last snapshot, if any`;
+      return isAofDisabled ? [`${risk}; set it to yes`] : [];
     });
+  }
+
+  /**
+   * Runs a write, unless {@link findDataLossRisks} has found an eviction policy and the server still has it.
+   *
+   * @throws QuorateError with code `wrong-server`
+   */
+  unlessEvicting<Result>(
+    dataName: string,
+    signal: AbortSignal | undefined,
+    write: () => Promise<Result>,
+  ): Promise<Result> {
+    if (!this.#mayEvict) return write();
+    return this.#calls
+      .run(signal, (callSignal) => this.#connections.evictionPolicy(callSignal))
+      .then((policy) => {
+        this.#mayEvict = policy !== null;
+        if (policy === null) return write();
+        const problem = `Redis has maxmemory-policy ${policy}, so it may throw away all ${dataName} when it is full`;
+        throw new QuorateError('wrong-server', `${problem}; set it to noeviction or a volatile policy`);
+      });
   }
 
   /**

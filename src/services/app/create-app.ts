@@ -13,13 +13,6 @@ import { COMMON_KEYS, type AppEngine, type AppSettings, type AppStatus, type Run
 import { closeSagas, drainApp } from './drain.ts';
 import { waitForEngine } from './ready.ts';
 
-/**
- * The default number of attempts for an app's jobs. With the default backoff, the retries outlast a one-hour outage.
- */
-const JOB_ATTEMPTS = 25;
-/** The default number of attempts to process a stream record. The retries outlast a one-hour outage. */
-const RECORD_ATTEMPTS = 150;
-
 /** How many limiters an app caches. An evicted limiter keeps working. */
 const MAX_LIMITERS = 1000;
 
@@ -53,8 +46,6 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
       ...(settings.sagas && { transactions: settings.sagas }),
     });
   };
-  engine.jobs.setDefaultAttempts(JOB_ATTEMPTS);
-  engine.streams.setDefaultAttempts(RECORD_ATTEMPTS);
   if (settings.sagas?.length) parts.coordinator = startSagas();
   const app: RunningApp<State> = {
     ...pickOptions(engine, 'store jobs streams database member cluster'),

@@ -95,8 +95,6 @@ export class Link<Engine extends LinkedEngine> {
   readonly warnOnce: WarnOnce;
   readonly timeoutMs: number;
   readonly pollMs: number;
-  /** Replaces the default of `maxAttempts` for queues and consumers. @internal */
-  defaultAttempts: number | undefined;
   readonly #ownerName: string;
   readonly #parts = new Set<Part>();
   readonly #closed = new AbortController();

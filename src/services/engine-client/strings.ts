@@ -1,5 +1,5 @@
+import { checkStorable, stringifyStored } from '../../base/codec/stored-json.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { encodeJson, type JsonTarget } from '../../base/core/json-loss.ts';
 import { byteLength } from '../../base/core/utf8.ts';
 import { toJsonText } from '../../traffic/rpc/json.ts';
 
@@ -28,13 +28,14 @@ export function checkLabel(option: string, text: unknown): string {
 }
 
 /**
- * Encodes a value as JSON.
+ * Encodes a value as JSON that `parseStored` reads.
  *
- * @param target - needed if the reader gets the writer's type. Values that lose data are refused in any case
+ * @param isTyped - whether the reader gets the writer's type. Values that lose data are refused in any case
  * @throws QuorateError with code `not-encodable` or `too-large`
  */
-export function encode(what: string, value: unknown, maxBytes: number, target?: JsonTarget): string {
-  const text = target?.isTyped ? encodeJson(value, target, toJsonText) : toJsonText(value);
+export function encode(what: string, value: unknown, maxBytes: number, isTyped = false): string {
+  const text = stringifyStored(value, toJsonText(value));
+  if (isTyped) checkStorable(what, value);
   if (3 * text.length <= maxBytes || byteLength(text) <= maxBytes) return text;
   const remedy = 'store it elsewhere, and pass a reference';
   throw new QuorateError('too-large', `${what} has ${byteLength(text)} bytes, but the limit is ${maxBytes}; ${remedy}`);

@@ -1,4 +1,3 @@
-import type { LogOptions } from '../../base/core/report.ts';
 import { CANCELLED_OUTCOME, MAX_TEXT_BYTES } from './engine.ts';
 import type { NextState } from './run.ts';
 import { encode } from '../engine-client/strings.ts';
@@ -21,19 +20,23 @@ export const CANCELLED: AttemptResult = { nextState: { type: 'dead', outcome: CA
 /** The job was cancelled before its handler started, so the attempt does not count. */
 export const CANCELLED_UNSTARTED: AttemptResult = { nextState: { ...CANCELLED.nextState, isUncounted: true } };
 
-/** Serializes a job's result. @throws QuorateError with code `not-encodable` or `too-large` */
-export function outcomeOfResult(result: unknown, queue: string, owner: LogOptions): string {
-  const target = { label: `a job of the queue ${queue}`, owner, isTyped: true };
-  return result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES, target);
+/**
+ * Serializes a job's result. An instance loses its methods, which the type of `Queue.work` rules out for a declared
+ * result.
+ *
+ * @throws QuorateError with code `not-encodable` or `too-large`
+ */
+export function outcomeOfResult(result: unknown): string {
+  return result === undefined ? '{}' : encode('the result', { result }, MAX_TEXT_BYTES);
 }
 
 /**
  * Builds the result of a successful attempt. If the return value cannot be stored, the job is still marked as done, so
  * that it does not run again.
  */
-export function successResult(result: unknown, queue: string, owner: LogOptions): AttemptResult {
+export function successResult(result: unknown): AttemptResult {
   try {
-    return { nextState: { type: 'done', outcome: outcomeOfResult(result, queue, owner) } };
+    return { nextState: { type: 'done', outcome: outcomeOfResult(result) } };
   } catch (thrown) {
     return { nextState: { type: 'done', outcome: serializeFailure(thrown) }, error: { thrown } };
   }

@@ -27,13 +27,6 @@ export interface JobCapabilities {
   readonly roundTrips?: boolean;
   /** Whether `upsert` applies `maxDelayMs`. @defaultValue false */
   readonly maxDelay?: boolean;
-  /**
-   * Whether a `retry` with `keepsRunAt` keeps the job's position in the queue. If `false`, a worker keeps the
-   * prefetched jobs that wait too long for a slot, so that they stay in order. If `true`, the conformance kit checks it.
-   *
-   * @defaultValue unknown: workers return such jobs, and the kit skips its check
-   */
-  readonly keepsRunAt?: boolean;
   /** Whether `add` stores a job's `history`. Either all jobs of a call have one, or none. @internal */
   readonly takesHistory?: boolean;
 }

@@ -3,7 +3,6 @@ import type { Clock } from '../../base/core/clock.ts';
 import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import { checkList, checkNumber } from '../../base/core/options.ts';
-import { warn } from '../../base/core/report.ts';
 import type { StandardSchema } from '../../base/core/standard-schema.ts';
 import { LIKELY_TIMESTAMP_MS } from '../../base/waiting/retry-decision.ts';
 import { weightOfJob } from './adder.ts';
@@ -68,7 +67,7 @@ export type WithIsoTime<Options> = Omit<Options, 'runAt'> & {
 /**
  * The services needed to create a job. They come from the process, or from the replicated command that adds the job.
  */
-type DraftContext = Pick<JobsLink, 'newId' | 'clock' | 'reporting'> & {
+type DraftContext = Pick<JobsLink, 'newId' | 'clock'> & {
   /** Set if the queue is known only by its name, so that it may have a schema. */
   readonly isUntyped?: boolean;
 };
@@ -126,13 +125,12 @@ export function createDraft(
   const children = options.children === undefined ? [] : checkChildren(options.children);
   if (id !== undefined) meta = { ...meta, hasOwnId: true };
   const isTyped = rules.input === undefined && context.isUntyped !== true;
-  const target = { label: `an input of the queue ${rules.name}`, owner: context.reporting, isTyped };
   const job: NewJob = {
     queue: rules.name,
     id: id === undefined ? context.newId() : checkLabel('id', id),
     key: key === undefined ? null : checkLabel('key', key),
     priority: checkNumber('priority', priority, { min: -1000, max: 1000 }),
-    input: input === undefined ? '' : encode('the input', input, MAX_TEXT_BYTES, target),
+    input: input === undefined ? '' : encode('the input', input, MAX_TEXT_BYTES, isTyped),
     meta: meta === undefined ? '' : JSON.stringify(meta),
     delayMs: Math.ceil(checkNumber('delayMs', delayMs, { min: 0, max: MAX_MS, integer: false })),
     runAt: runAtOf(options, context.clock),
@@ -143,11 +141,7 @@ export function createDraft(
         : { group: context.newId(), jobs: children.map(({ job }) => withNewIds(context, job)) },
   };
   if (job.delayMs >= LIKELY_TIMESTAMP_MS)
-    warn(
-      context.reporting,
-      'invalid-option',
-      `a job of the queue ${job.queue} has a delayMs of over 31 years; pass a Unix time as runAt`,
-    );
+    throw new InvalidOptionError('delayMs', delayMs, 'less than 31 years; pass a Unix time as runAt');
   if (job.children !== null && job.delayMs + job.runAt > 0)
     throw new InvalidOptionError('children', children, 'left out with delayMs or runAt; delay the children instead');
   if (weightOfJob(job) > MAX_BATCH) {

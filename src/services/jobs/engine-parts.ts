@@ -103,7 +103,7 @@ export function isExemptFromDedup(token: number, meta = ''): boolean {
 
 /**
  * Sentinel values, stored in a running job's `outcome` field to record that its cancellation was requested.
- * Compatibility: the field is reused because the row format of version 0.2 has no cancellation flag.
+ * The stored row has no field of its own for this.
  */
 export const CANCEL_MARKS = { dead: '{"cancelled":"dead"}', removed: '{"cancelled":"removed"}' } as const;
 

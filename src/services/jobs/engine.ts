@@ -163,7 +163,7 @@ export type Settlement = {
   readonly isUncounted?: boolean;
 } & (
   | { readonly type: 'renew'; readonly ttlMs: number }
-  /** With `keepsRunAt`, the job should keep its position in the queue. */
+  /** With `keepsRunAt`, the job must keep its position in the queue. */
   | { readonly type: 'retry'; readonly delayMs: number; readonly keepsRunAt?: boolean }
   | { readonly type: 'done' | 'dead' }
 );

@@ -1,4 +1,3 @@
-import { isQuorateError } from '../../base/core/errors.ts';
 import { countInBatches } from '../engine-client/operate.ts';
 import { MAX_BATCH, type JobCounts, type JobEngine, type NewJob, type StoredJob } from './engine.ts';
 import type { InternalEngine } from './engine-parts.ts';
@@ -58,16 +57,6 @@ const FAILURE_SAMPLE_SIZE = 100;
  */
 export type WaitReason = 'children' | 'delay' | 'retry' | 'key' | 'paused' | 'rate' | 'worker';
 
-/** The answer of an optional method; `undefined` if the engine lacks the method or its server is too old for it. */
-export async function ifSupported<Answer>(answer: Promise<Answer> | undefined): Promise<Answer | undefined> {
-  try {
-    return await answer;
-  } catch (error) {
-    if (isQuorateError(error, 'not-supported')) return undefined;
-    throw error;
-  }
-}
-
 /** Implements `Queue.health`, without retries. */
 export async function readQueueHealth(
   engine: JobEngine,
@@ -77,7 +66,7 @@ export async function readQueueHealth(
   maxPages = 10,
 ): Promise<QueueHealth> {
   const { waiting, running, delayed, oldestMs, isPaused } = counts;
-  const stalls = waiting + running === 0 ? undefined : await ifSupported(engine.stalls?.(queue, { signal }));
+  const stalls = waiting + running === 0 ? undefined : await engine.stalls?.(queue, { signal });
   const idleMs = running === 0 ? oldestMs : 0;
   const failing = await findFailing(engine, queue, { counts, now: stalls?.now, signal });
   if (stalls === undefined)
@@ -120,7 +109,7 @@ async function findFailing(
     if (counts[state] === 0) continue;
     const page = { after: null, limit: FAILURE_SAMPLE_SIZE };
     const sample = await (state === 'delayed'
-      ? ifSupported(engine.browse?.(queue, { ...page, state }, { signal }))
+      ? engine.browse?.(queue, { ...page, state }, { signal })
       : engine.list(queue, { ...page, state }, { signal }));
     for (const job of sample?.jobs ?? []) if (countFailures(job) > 0) failed.set(job.id, job);
   }
@@ -182,12 +171,12 @@ export async function readWaitReasons(
   if (waiting.length === 0) return jobs.map(() => null);
   const queueStatus = (await engine.holds?.(name, { signal })) ?? {
     ...(await engine.counts(name, { signal })),
-    ...(await ifSupported(engine.stalls?.(name, { signal }))),
+    ...(await engine.stalls?.(name, { signal })),
   };
   const { now = clock.wall(), isPaused, isRateLimited } = queueStatus;
   const keys = [...new Set(waiting.flatMap(({ key }) => key ?? []))];
   const keyPages = await countInBatches(keys, signal, async (key) => {
-    const keyPage = await ifSupported(engine.listKey?.(name, { key, after: null, limit: 1 }, { signal }));
+    const keyPage = await engine.listKey?.(name, { key, after: null, limit: 1 }, { signal });
     if (keyPage === undefined || keyPage.started === 0 || keyPage.next === null) return keyPage;
     return engine.listKey!(name, { key, after: null, limit: MAX_BATCH }, { signal });
   });

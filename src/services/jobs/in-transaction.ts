@@ -62,7 +62,7 @@ export async function completeInTransaction(
   const run = link.findRun(queue, id, token);
   if (run === undefined) throw leaseLost(id, `no worker of the queue ${queue} on this Jobs is running this attempt`);
   run.throwIfAborted();
-  const settlement = run.completionWith(outcomeOfResult(result, queue, link.reporting));
+  const settlement = run.completionWith(outcomeOfResult(result));
   run.completion ??= 'requested';
   const answer = await engine.completeIn!(query, queue, settlement, { signal: checkSignal(signal) });
   if (answer === false) throw leaseLost(id, 'the job was started again, removed, or already completed');

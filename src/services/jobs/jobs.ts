@@ -4,10 +4,10 @@ import { redirectWarnings } from '../../base/core/report.ts';
 import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.ts';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
 import { Adder } from './adder.ts';
+import { QueueDefinitions } from './definitions.ts';
 import type { JobEngine } from './engine.ts';
 import { LINK_KEYS } from '../engine-client/link.ts';
 import { JobsLink, type JobsOptions } from './link.ts';
-import { OptionConflicts } from './option-conflicts.ts';
 import { Queue } from './queue.ts';
 import { resolveQueueRules, type QueueOptions } from './rules.ts';
 
@@ -20,7 +20,7 @@ export class Jobs implements AsyncDisposable {
   readonly engine: JobEngine;
   readonly #link: JobsLink;
   readonly #adder: Adder;
-  readonly #conflicts: OptionConflicts;
+  readonly #definitions: QueueDefinitions;
 
   /** @throws InvalidOptionError */
   constructor(engine: JobEngine, options: JobsOptions = {}) {
@@ -30,11 +30,14 @@ export class Jobs implements AsyncDisposable {
     this.engine = engine;
     this.#link = new JobsLink('Jobs', engine, options);
     this.#adder = new Adder(this.#link);
-    this.#conflicts = new OptionConflicts(this.#link.reporting);
+    this.#definitions = new QueueDefinitions(this.#link.reporting);
   }
 
   /**
    * Returns a queue whose inputs are validated by a schema. Queues need not be created, so this sends no request.
+   *
+   * Without any option for workers, such as `limits` or `maxAttempts`, the queue uses those of the last call that gave
+   * some for this name.
    *
    * @param name - up to 64 letters, digits and `_.-`
    * @throws InvalidOptionError
@@ -46,16 +49,8 @@ export class Jobs implements AsyncDisposable {
   /** Returns a queue whose inputs are not validated at run time. */
   queue<Input = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<Input, Result>;
   queue(name: string, options: QueueOptions = {}): Queue {
-    const rules = redirectWarnings(this.#link.warnOnce, () =>
-      resolveQueueRules(name, options, this.#link.defaultAttempts),
-    );
-    this.#conflicts.recordQueue(rules, options);
-    return new Queue(this.#link, this.#adder, rules, this.#conflicts);
-  }
-
-  /** Sets the default of `maxAttempts`. @internal */
-  setDefaultAttempts(count: number): void {
-    this.#link.defaultAttempts = count;
+    const rules = redirectWarnings(this.#link.warnOnce, () => resolveQueueRules(name, options));
+    return new Queue(this.#link, this.#adder, this.#definitions.define(rules, options), this.#definitions);
   }
 
   /** The names of the queues that the engine knows, up to 1,000. */

@@ -1,6 +1,5 @@
 /** Paginates the jobs of a queue by state, optionally filtered by key. */
 import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.ts';
-import { ifSupported } from './health.ts';
 import type { JobsLink } from './link.ts';
 
 interface Listing {
@@ -50,8 +49,8 @@ export async function readKeyPage(
   const { link, queue, state } = listing;
   const after = cursor?.slice(1) ?? null;
   if (state === 'waiting' && cursor?.[0] !== BY_SCAN) {
-    const page = await link.call(listing.signal, (signal) =>
-      ifSupported(link.engine.listKey?.(queue, { key, after, limit }, { signal })),
+    const page = await link.call(listing.signal, async (signal) =>
+      link.engine.listKey?.(queue, { key, after, limit }, { signal }),
     );
     if (page && (cursor !== null || (await areAllRunning(listing, key, page.started))))
       return withCursorPrefix(BY_INDEX, page);

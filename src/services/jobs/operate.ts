@@ -8,7 +8,7 @@ import { unknownNameError } from '../engine-client/operate.ts';
 import { batchesOf } from './batches.ts';
 import { CANCELLED_OUTCOME, MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.ts';
 import type { InternalEngine } from './engine-parts.ts';
-import { ifSupported, type WaitReason } from './health.ts';
+import { type WaitReason } from './health.ts';
 import type { Jobs } from './jobs.ts';
 import type { Queue } from './queue.ts';
 import type { ScheduleInfo } from './schedules/record.ts';
@@ -88,7 +88,7 @@ export async function browseJobs(
   options: CallOptions,
 ): Promise<JobPage<StoredJob> & { readonly isIndexed: boolean }> {
   const isFinished = state === 'done' || state === 'dead';
-  const indexed = isFinished ? undefined : await ifSupported(engine.browse?.(queue, { ...range, state }, options));
+  const indexed = isFinished ? undefined : await engine.browse?.(queue, { ...range, state }, options);
   const page =
     indexed ?? (await engine.list(queue, { ...range, state: state === 'delayed' ? 'waiting' : state }, options));
   return { ...page, isIndexed: indexed !== undefined };

@@ -42,15 +42,10 @@ interface Waiter {
 }
 
 /**
- * Keeps jobs in order that later jobs could overtake if they returned to the queue on a timeout. Instead, the buffer
- * requests a claim to check that the queue is not paused, and then extends their deadline.
+ * Keeps jobs with a key in order under a `keyConcurrency` above 1, where later jobs could overtake one that returned to
+ * the queue. Instead, the buffer requests a claim to check that the queue is not paused, and extends their deadline.
  */
 interface JobOrder {
-  /**
-   * Set if the engine would put a returned job at the back of the queue. Otherwise only jobs with a key stay, which a
-   * `keyConcurrency` above 1 requires.
-   */
-  readonly keepsAllJobs?: boolean;
   readonly requestClaim: () => void;
 }
 
@@ -96,9 +91,9 @@ export class PrefetchBuffer {
     return this.#needsClaim;
   }
 
-  /** The fewest jobs to ask for. An engine that lacks `keepsRunAt` may also refuse a claim for no jobs. */
+  /** The fewest jobs to ask for. */
   get minClaimSize(): number {
-    return this.#needsClaim && this.#order?.keepsAllJobs !== true ? 0 : 1;
+    return this.#needsClaim ? 0 : 1;
   }
 
   /** Waits for a slot. Resolves with `false` if the run is aborted or dismissed first, or waits too long. */
@@ -160,8 +155,6 @@ export class PrefetchBuffer {
     for (const waiter of this.#newWaiters.splice(0)) waiter.deadline = now + MAX_PREFETCH_MS;
     for (const [run, { deadline }] of this.#waiting) {
       const isFull = this.#startTimes.size >= this.#slots;
-      // Nothing can return to the queue, and each further claim would add a job to the buffer.
-      if (isFull && this.#order?.keepsAllJobs === true) return;
       if (now >= deadline) return this.#timeOut();
       if (isFull) return this.#checkAfter(deadline - now);
       this.#startTimes.set(run, now);
@@ -176,8 +169,7 @@ export class PrefetchBuffer {
   #timeOut(): void {
     const order = this.#order;
     for (const run of this.#waiting.keys())
-      if (order === undefined || (run.stored.key === null && order.keepsAllJobs !== true))
-        this.#endWait(run, { hasSlot: false });
+      if (order === undefined || run.stored.key === null) this.#endWait(run, { hasSlot: false });
     this.#needsClaim = this.#waiting.size > 0;
     if (this.#needsClaim) order!.requestClaim();
   }

@@ -1,7 +1,7 @@
 /** Diagnoses stalled queues, and describes each problem with its remedy. */
 import { countInBatches } from '../engine-client/operate.ts';
 import type { JobCounts, JobEngine } from './engine.ts';
-import { readQueueHealth, ifSupported, type QueueHealth } from './health.ts';
+import { readQueueHealth, type QueueHealth } from './health.ts';
 import { scheduleInfoOf, type ScheduleInfo } from './schedules/record.ts';
 import { readPage } from './schedules/stored.ts';
 
@@ -54,7 +54,7 @@ export async function examineQueues(engine: JobEngine, signal: AbortSignal): Pro
 async function scanSchedules(engine: JobEngine, queue: string, signal: AbortSignal): Promise<ScheduleInfo[]> {
   const { infos } = await readPage(engine, queue, { after: null, limit: MAX_SCANNED }, signal);
   if (infos.length === 0) return [];
-  const due = await ifSupported(engine.dueSchedules?.(queue, 1, { signal }));
+  const due = await engine.dueSchedules?.(queue, 1, { signal });
   return [...infos, ...(due?.schedules.map(({ name, text }) => scheduleInfoOf(name, text, due.now)) ?? [])];
 }
 

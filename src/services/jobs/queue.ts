@@ -1,6 +1,6 @@
+import type { UnlessMethods } from '../../base/codec/stored-json.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { warn } from '../../base/core/report.ts';
 import { checkHandler } from '../../base/core/callback-results.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
@@ -10,6 +10,7 @@ import { toAddedJob, type AddedJob } from './added-job.ts';
 import type { Adder } from './adder.ts';
 import { batchesOf, countChanged } from './batches.ts';
 import { clearJobs } from './clear.ts';
+import type { QueueDefinitions } from './definitions.ts';
 import type { AddResults } from './delivery.ts';
 import {
   checkAll,
@@ -31,7 +32,6 @@ import {
 } from './in-transaction.ts';
 import type { JobsLink } from './link.ts';
 import { readPage, readKeyPage } from './listing.ts';
-import { OptionConflicts } from './option-conflicts.ts';
 import { removeJobs, retryJobs } from './removal.ts';
 import { getResultPoller } from './results.ts';
 import { checkDuration, type QueueRules } from './rules.ts';
@@ -110,16 +110,20 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   readonly name: string;
   readonly #link: JobsLink;
   readonly #adder: Adder;
-  readonly #rules: QueueRules;
-  readonly #conflicts: OptionConflicts;
+  readonly #currentRules: () => QueueRules;
+  readonly #definitions: QueueDefinitions;
 
   /** @internal */
-  constructor(link: JobsLink, adder: Adder, rules: QueueRules, conflicts = new OptionConflicts(link.reporting)) {
-    this.name = rules.name;
+  constructor(link: JobsLink, adder: Adder, currentRules: () => QueueRules, definitions: QueueDefinitions) {
+    this.name = currentRules().name;
     this.#link = link;
     this.#adder = adder;
-    this.#rules = rules;
-    this.#conflicts = conflicts;
+    this.#currentRules = currentRules;
+    this.#definitions = definitions;
+  }
+
+  get #rules(): QueueRules {
+    return this.#currentRules();
   }
 
   /**
@@ -201,8 +205,12 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    *
    * @throws InvalidOptionError, ClosedError
    */
-  work(handler: (job: WorkerJob<Parsed>) => Result | PromiseLike<Result>, options: WorkerOptions = {}): Worker {
-    this.#conflicts.recordWorker(this.#rules);
+  work(
+    handler: ((job: WorkerJob<Parsed>) => Result | PromiseLike<Result>) &
+      UnlessMethods<Result, 'a result is stored as JSON: declare it as plain data and dates'>,
+    options: WorkerOptions = {},
+  ): Worker {
+    this.#definitions.recordWorker(this.#rules);
     return new Worker(this.#link, this.#rules, checkHandler('handler', handler) as (job: Job) => unknown, options);
   }
 
@@ -437,8 +445,8 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   #checkIfWaiting(drafts: readonly JobDraft[], { ifWaiting, maxDelayMs, query }: SendOptions): void {
     if (maxDelayMs !== undefined && ifWaiting !== 'replace')
-      warn(this.#link.reporting, 'invalid-option', "maxDelayMs is ignored without ifWaiting: 'replace'");
-    else if (maxDelayMs !== undefined) this.#requireFeature('caps.maxDelay');
+      throw new InvalidOptionError('maxDelayMs', maxDelayMs, "given with ifWaiting: 'replace'");
+    if (maxDelayMs !== undefined) this.#requireFeature('caps.maxDelay');
     if (ifWaiting === undefined) return;
     if (!['replace', 'keep'].includes(ifWaiting))
       throw new InvalidOptionError('ifWaiting', ifWaiting, 'replace or keep');
@@ -460,7 +468,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   #send(drafts: readonly JobDraft[], options: SendOptions): Promise<AddedJob[]> {
     if (options.query === undefined) this.#adder.checkCapacity();
-    const isCapped = options.ifWaiting === 'replace' && options.maxDelayMs !== undefined;
+    const isCapped = options.maxDelayMs !== undefined;
     const cap = isCapped && { maxDelayMs: checkDuration('maxDelayMs', options.maxDelayMs, 0) };
     const isUncapped = options.ifWaiting === 'replace' && !isCapped;
     const jobs = drafts.map(({ job }) => (cap ? { ...job, ...cap } : isUncapped ? asDebounce(job) : job));

@@ -8,7 +8,6 @@ import { warn } from '../../base/core/report.ts';
 import { createAsyncStorage } from '../../base/core/system.ts';
 import { GRACE_MS } from '../../base/waiting/runner.ts';
 import type { StoredJob } from './engine.ts';
-import { ifSupported } from './health.ts';
 import type { JobsLink } from './link.ts';
 import { getResultPoller } from './results.ts';
 
@@ -41,7 +40,7 @@ export async function removeJobs(
   const answers = await link.call(
     callerSignal,
     async (signal) =>
-      (await ifSupported(engine.cancel?.(queue, ids, 'removed', { signal }))) ?? engine.remove(queue, ids, { signal }),
+      (await engine.cancel?.(queue, ids, 'removed', { signal })) ?? engine.remove(queue, ids, { signal }),
   );
   await link.returnPrefetched(queue, new Set(ids));
   const marked = ids.filter((_, index) => answers[index] === 'marked');

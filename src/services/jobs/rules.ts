@@ -16,7 +16,7 @@ export interface Retention {
  */
 export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
   /**
-   * A Standard Schema, such as one from zod or valibot. It validates each input after a JSON round trip: in `add`, and
+   * A Standard Schema, such as one from zod or valibot. It validates each input as it is stored: in `add`, and
    * again before the handler.
    *
    * @defaultValue none
@@ -26,7 +26,7 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
    * How many attempts a job gets before it is dead. An attempt whose worker crashed counts too. Without this option, a
    * job is also dead after five crashes in a row.
    *
-   * @defaultValue 5, or 25 with `openApp`
+   * @defaultValue 25, which with the default backoff outlasts an outage of an hour
    */
   readonly maxAttempts?: number;
   /**
@@ -60,7 +60,7 @@ export interface QueueOptions<Schema extends StandardSchema = StandardSchema> {
    * full, it evicts done and cancelled jobs sooner, unless you set `keep.done`. `keep.dead` also protects cancelled
    * ones.
    *
-   * @defaultValue up to 10,000 done jobs for a day, and all dead jobs for 30 days
+   * @defaultValue done jobs for a day, and dead jobs for 30 days, whatever their number
    */
   readonly keep?: { readonly done?: Retention; readonly dead?: Retention };
 }
@@ -72,8 +72,6 @@ export interface QueueRules extends Required<Omit<QueueOptions, 'input' | 'keep'
   readonly keep: Readonly<Record<'done' | 'dead', Required<Retention>>>;
   /** Whether the user has set `keep.done`. */
   readonly keepsDone: boolean;
-  /** The limit of `keep.done` that keeps its default, if the user has set only the other. */
-  readonly omittedLimit: keyof Retention | undefined;
   /** Whether the user has set `keep.dead`. */
   readonly keepsDead: boolean;
   /** How many crashes in a row make a job dead. `Infinity` if `maxAttempts` alone decides. */
@@ -91,23 +89,16 @@ export const MAX_MS = 36_500 * DAY_MS;
 export const MAX_COUNT = 2 ** 31 - 1;
 
 /** Validates a queue's options and fills in the defaults. @throws InvalidOptionError */
-export function resolveQueueRules(name: string, options: QueueOptions, defaultAttempts = 5): QueueRules {
+export function resolveQueueRules(name: string, options: QueueOptions): QueueRules {
   const keys = 'input maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs limits maxJobs keep';
   checkOptionKeys('queue', checkOptions('options', options), keys);
-  const {
-    input,
-    maxAttempts = defaultAttempts,
-    backoffMs = 1000,
-    timeoutMs = 3_600_000,
-    maxJobs = 1_000_000,
-    keep = {},
-  } = options;
+  const { input, maxAttempts = 25, backoffMs = 1000, timeoutMs = 3_600_000, maxJobs = 1_000_000, keep = {} } = options;
   checkOptionKeys('keep', checkOptions('keep', keep), 'done dead');
   return {
     name: checkName('the name of the queue', name),
     input: input === undefined ? undefined : checkSchema('input', input),
     maxAttempts: checkCount('maxAttempts', maxAttempts, 1),
-    maxCrashes: options.maxAttempts === undefined && maxAttempts > MAX_CRASHES ? MAX_CRASHES : Infinity,
+    maxCrashes: options.maxAttempts === undefined ? MAX_CRASHES : Infinity,
     backoffMs: checkDuration('backoffMs', backoffMs, 0),
     maxBackoffMs: checkDuration('maxBackoffMs', options.maxBackoffMs ?? Math.max(600_000, backoffMs), 0),
     timeoutMs: checkDuration('timeoutMs', timeoutMs, 1),
@@ -115,18 +106,12 @@ export function resolveQueueRules(name: string, options: QueueOptions, defaultAt
     limits: resolveLimits(options.limits ?? {}),
     maxJobs: checkCount('maxJobs', maxJobs, 1),
     keep: {
-      done: resolveRetention('keep.done', keep.done, DAY_MS, 10_000),
-      dead: resolveRetention('keep.dead', keep.dead, 30 * DAY_MS, Infinity),
+      done: resolveRetention('keep.done', keep.done, DAY_MS),
+      dead: resolveRetention('keep.dead', keep.dead, 30 * DAY_MS),
     },
     keepsDone: (keep.done?.maxAgeMs ?? keep.done?.maxCount) !== undefined,
-    omittedLimit: omittedLimitOf(keep.done),
     keepsDead: (keep.dead?.maxAgeMs ?? keep.dead?.maxCount) !== undefined,
   };
-}
-
-function omittedLimitOf({ maxAgeMs, maxCount }: Retention = {}): keyof Retention | undefined {
-  if ((maxAgeMs === undefined) === (maxCount === undefined)) return undefined;
-  return maxAgeMs === undefined ? 'maxAgeMs' : 'maxCount';
 }
 
 function checkCount(name: string, value: number, min: number): number {
@@ -138,14 +123,9 @@ export function checkDuration(name: string, value: number, min: number): number 
   return Math.min(Math.ceil(checkNumber(name, value, { min, max: Infinity, integer: false })), MAX_MS);
 }
 
-function resolveRetention(
-  name: string,
-  options: Retention = {},
-  defaultAgeMs: number,
-  defaultCount: number,
-): Required<Retention> {
+function resolveRetention(name: string, options: Retention = {}, defaultAgeMs: number): Required<Retention> {
   checkOptionKeys(name, checkOptions(name, options), 'maxAgeMs maxCount');
-  const { maxAgeMs = defaultAgeMs, maxCount = defaultCount } = options;
+  const { maxAgeMs = defaultAgeMs, maxCount = Infinity } = options;
   return {
     maxAgeMs: checkDuration(`${name}.maxAgeMs`, maxAgeMs, 0),
     maxCount: checkCount(`${name}.maxCount`, maxCount, 0),

@@ -1,11 +1,11 @@
 /** Deletes finished jobs that exceed a queue's retention limits (its `keep` option). */
 import { QuorateError } from '../../base/core/errors.ts';
-import { warn, type Report, type ReportOptions } from '../../base/core/report.ts';
+import type { Report, ReportOptions } from '../../base/core/report.ts';
 import { sleepInBackground, WakeablePause } from '../../base/waiting/index.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
 import { MAX_BATCH } from './engine.ts';
 import type { JobsLink } from './link.ts';
-import { MAX_COUNT, MAX_MS, type QueueRules, type Retention } from './rules.ts';
+import { MAX_COUNT, type QueueRules, type Retention } from './rules.ts';
 
 /** The sweep interval while jobs are finishing. */
 const BUSY_INTERVAL_MS = 1000;
@@ -14,8 +14,6 @@ const IDLE_INTERVAL_MS = 60_000;
 
 /** A `maxCount` below this is applied at every sweep. */
 const LARGE_COUNT = 10_000;
-
-const NO_LIMITS = { maxAgeMs: MAX_MS, maxCount: MAX_COUNT };
 
 /**
  * Deletes expired done jobs before an `add` that reuses the id of a done job. With a very short retention (`keep`), the
@@ -86,10 +84,7 @@ export class Sweeper {
   readonly #report: Report;
   readonly #signal: AbortSignal;
   readonly #idle: WakeablePause;
-  readonly #reporting: ReportOptions;
   #countChecks = createCountChecks();
-  /** The limit of `keep.done` that the user has left out, until its effect is reported. */
-  #omittedLimit: keyof Retention | undefined;
   #nextDeadSweepAt = -Infinity;
 
   constructor(link: JobsLink, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
@@ -97,8 +92,6 @@ export class Sweeper {
     this.#rules = rules;
     this.#report = link.reporter(reporting, `the cleanup of the queue ${rules.name} needs attention`);
     this.#signal = signal;
-    this.#reporting = reporting;
-    this.#omittedLimit = rules.omittedLimit;
     this.#idle = new WakeablePause(link.clock);
     void this.#sweepForever();
   }
@@ -128,27 +121,10 @@ export class Sweeper {
     return this.#countChecks[state].limitsAt(this.#link.clock.now(), this.#rules.keep[state]);
   }
 
-  /** Applies a limit that the user has left out separately, to warn if it removes jobs that the given one keeps. */
-  async #sweepDone(): Promise<void> {
-    const { name } = this.#rules;
-    const [limits, omitted] = [this.#limitsOf('done'), this.#omittedLimit];
-    const sweep = (given: Required<Retention>) => sweepAll(this.#link, name, 'done', given, this.#signal);
-    await sweep(omitted === undefined ? limits : { ...limits, [omitted]: NO_LIMITS[omitted] });
-    if (omitted === undefined || limits[omitted] === NO_LIMITS[omitted]) return;
-    if ((await sweep({ ...NO_LIMITS, [omitted]: limits[omitted] })) === 0) return;
-    this.#omittedLimit = undefined;
-    const problem = `done jobs of the queue ${name} were removed by the default keep.done.${omitted} of ${limits[omitted]}`;
-    warn(
-      this.#reporting,
-      'unsafe-setting',
-      `${problem}, so their ids can be added again; set both maxAgeMs and maxCount`,
-    );
-  }
-
   async #sweep(): Promise<void> {
     const link = this.#link;
     const { maxAgeMs, maxCount } = this.#rules.keep.dead;
-    await this.#sweepDone();
+    await sweepAll(link, this.#rules.name, 'done', this.#limitsOf('done'), this.#signal);
     if (link.clock.now() < this.#nextDeadSweepAt) return;
     const count = await sweepAll(link, this.#rules.name, 'dead', this.#limitsOf('dead'), this.#signal);
     // If only their age is limited, dead jobs need sweeping only at the idle interval, however busy the queue is.

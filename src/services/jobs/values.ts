@@ -1,4 +1,5 @@
 /** Encodes and decodes the JSON strings that an engine stores with a job: its input, metadata and outcome. */
+import { parseStored, validateStored } from '../../base/codec/stored-json.ts';
 import { QuorateError } from '../../base/core/errors.ts';
 import { isError, reasonWithCauses } from '../../base/core/reason.ts';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.ts';
@@ -67,7 +68,7 @@ const MAX_ERROR_LENGTH = 8192;
 
 /** Parses a stored JSON string; `undefined` if it was never set. */
 export function decode(text: string | null): unknown {
-  return text === null || text === '' ? undefined : JSON.parse(text);
+  return text === null || text === '' ? undefined : parseStored(text);
 }
 
 export function outcomeOf({ outcome }: Pick<StoredJob, 'outcome'>): Outcome {
@@ -78,7 +79,7 @@ export function outcomeOf({ outcome }: Pick<StoredJob, 'outcome'>): Outcome {
 export async function parseInput(schema: StandardSchema | undefined, text: string): Promise<unknown> {
   const input = decode(text);
   if (schema === undefined) return input;
-  const result = await schema['~standard'].validate(input);
+  const result = await validateStored(schema, input);
   if (result.issues === undefined) return result.value;
   throw new QuorateError(
     'invalid-input',

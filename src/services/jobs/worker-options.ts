@@ -19,8 +19,7 @@ export interface WorkerOptions extends LogOptions {
    * The most jobs to claim ahead, for handlers that are faster than a request to the engine. These jobs hold their
    * leases and keys, and the queue lists them as running. A job that has not started within 200 ms returns to its place
    * in the queue, but a crash costs it an attempt. Nothing is claimed ahead under a `concurrency`, `rate` or `keyRate`
-   * in the queue's `limits`. Under a `keyConcurrency` above 1, jobs with a key stay, to keep their order. So do all
-   * jobs on a custom engine whose `caps.keepsRunAt` is `false`.
+   * in the queue's `limits`. Under a `keyConcurrency` above 1, jobs with a key stay, to keep their order.
    *
    * After `pause`, `clear` or `cancel` in another process, a prefetched job may still start within those 200 ms. Under
    * a `keyConcurrency` above 1, `pause` before you `clear` or `cancel`. A debounce counts a prefetched job as started.

@@ -105,10 +105,9 @@ export class Worker implements AsyncDisposable {
     this.#handler = handler;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
     this.#capacity = concurrency + effectivePrefetch(rules.limits, prefetch);
-    const order = { requestClaim: () => this.#wakeUp.wake(), keepsAllJobs: link.engine.caps.keepsRunAt === false };
-    const keepsJobs = order.keepsAllJobs || (rules.limits.keyConcurrency ?? 1) > 1;
+    const requestClaim = (rules.limits.keyConcurrency ?? 1) > 1 ? () => this.#wakeUp.wake() : undefined;
     if (this.#capacity > concurrency)
-      this.#prefetchBuffer = new PrefetchBuffer(clock, concurrency, keepsJobs ? order : undefined);
+      this.#prefetchBuffer = new PrefetchBuffer(clock, concurrency, requestClaim && { requestClaim });
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
     this.#reportEngine = link.reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
@@ -418,7 +417,7 @@ export class Worker implements AsyncDisposable {
     this.#waitSeconds.add(Math.max(0, clock.wall() - run.stored.runAt!) / 1000);
     try {
       const result = await traceAttempt(run, () => this.#handle(run));
-      return successResult(result, run.stored.queue, this.#link.reporting);
+      return successResult(result);
     } catch (thrown) {
       if (run.cancelled === 'dead') return CANCELLED;
       return isQuorateError(run.reason, 'closed') ? REQUEUED : this.#resultOfFailure(run, thrown);

@@ -46,9 +46,7 @@ export type Refusal = Pick<QuorateError, 'code' | 'message' | 'actualVersion'>;
 
 /** Rebuilds an append error from the embedded engine's result. */
 export function refusalOf({ code, message, actualVersion }: Refusal): QuorateError {
-  // Compatibility: members up to 1.0.0 send a conflict's version only in the message, and their clients read it there.
-  const version = actualVersion ?? /has version (\d+), and \d+ was expected;[^"]*$/.exec(message)?.[1];
-  return Object.assign(new QuorateError(code, message), version !== undefined && { actualVersion: Number(version) });
+  return Object.assign(new QuorateError(code, message), actualVersion !== undefined && { actualVersion });
 }
 
 /**

@@ -3,6 +3,7 @@
  * record again hours later, so engines remember a hash of each such record's id, key and data. The hash excludes the
  * headers, because each attempt has different tracing headers.
  */
+import { withoutDateMarks } from '../../base/codec/stored-json.ts';
 import { bytesOf } from '../../base/hashing/key.ts';
 import { digestOf, type Digest } from './embedded/tables.ts';
 import { DEDUPE_WINDOW_MS, type NewRecord, type StreamInfo } from './engine.ts';
@@ -21,7 +22,7 @@ export function customIdDigest(
 ): Digest | undefined {
   const { [USER_ID_MARKER]: id, key, data } = record;
   if (id === undefined) return undefined;
-  const bytes = bytesOf(`${stream.id}\0${id}\0${key === null ? '' : `${key}\0`}${data}`);
+  const bytes = bytesOf(`${stream.id}\0${id}\0${key === null ? '' : `${key}\0`}${withoutDateMarks(data)}`);
   return digestOf(bytes, 0, bytes.length, 0);
 }
 

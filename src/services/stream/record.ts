@@ -1,6 +1,6 @@
+import { parseStored, validateStored } from '../../base/codec/stored-json.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.ts';
-import type { JsonTarget } from '../../base/core/json-loss.ts';
 import { checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.ts';
 import type { WarnOnce } from '../../base/core/report.ts';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.ts';
@@ -97,8 +97,8 @@ export interface Decoding {
 
 export const JSON_FORMAT: Format = /* @__PURE__ */ createJsonFormat();
 
-/** @param target - where to warn of data that does not come back with the stream's type */
-export function createJsonFormat(target?: JsonTarget): Format {
+/** @param isTyped - whether readers get the writer's type, which no schema restores */
+export function createJsonFormat(isTyped = false): Format {
   return {
     isJson: true,
     keyOf: (key) => checkLabel('key', key),
@@ -107,14 +107,14 @@ export function createJsonFormat(target?: JsonTarget): Format {
       const record = {
         id,
         key: key === null ? null : checkLabel('key', key),
-        data: encode('the data of a record', data, MAX_RECORD_BYTES, target),
+        data: encode('the data of a record', data, MAX_RECORD_BYTES, isTyped),
         headers: headers === undefined ? NO_HEADERS : checkHeaders(headers),
       };
       return record.data === 'null' ? Object.assign(record, { [JSON_NULL]: true }) : record;
     },
     decode({ key, data, headers }) {
       const json = textOfData(data);
-      const content = { key, data: JSON.parse(json) as unknown, headers: withoutOriginals(headers) };
+      const content = { key, data: parseStored(json), headers: withoutOriginals(headers) };
       return hasLongNumber(json) ? { ...content, json } : content;
     },
   };
@@ -215,7 +215,7 @@ export function toRecord(stored: StoredRecord, partition: number, prefix: string
  * @throws QuorateError with code `invalid-input`
  */
 export async function parseData(schema: StandardSchema, data: unknown, label: string): Promise<unknown> {
-  const result = await schema['~standard'].validate(data);
+  const result = await validateStored(schema, data);
   if (result.issues === undefined) return result.value;
   throw new QuorateError(
     'invalid-input',

@@ -1,6 +1,5 @@
 import { evictOldest } from '../../base/collections/evict.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import type { JsonTarget } from '../../base/core/json-loss.ts';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import {
   checkSchema,
@@ -122,8 +121,7 @@ export class Streams implements AsyncDisposable {
     );
     const appender = this.#getAppender(checkStreamName(this.engine, name), checkSettings(this.engine, options));
     const schema = options.schema === undefined ? undefined : checkSchema('schema', options.schema);
-    const target = { label: `a record of the stream ${name}`, owner: this.#link.warnOnce, isTyped: !schema };
-    const format = resolveFormat(this.engine, target, options.format);
+    const format = resolveFormat(this.engine, !schema, options.format);
     return new Stream({
       appender,
       schema,
@@ -131,11 +129,6 @@ export class Streams implements AsyncDisposable {
       dropsLateDuplicates: checkBoolean('dropLateDuplicates', options.dropLateDuplicates ?? true),
       deadLetterAppender: (group) => this.#getAppender(deadLetterStreamName(name, group), {}, true),
     });
-  }
-
-  /** Sets the default of `maxAttempts`. @internal */
-  setDefaultAttempts(count: number): void {
-    this.#link.defaultAttempts = count;
   }
 
   /** Lists the engine's streams, including dead-letter streams: up to 11,000, and on Kafka up to 1,000. */
@@ -177,8 +170,8 @@ function checkStreamName({ maxNameLength }: StreamEngine, name: string): string 
   return isDeadLetterName ? name : checkName('name', name, maxNameLength);
 }
 
-function resolveFormat({ name, caps }: StreamEngine, target: JsonTarget, format: unknown = 'json'): Format {
-  if (format === 'json') return createJsonFormat(target);
+function resolveFormat({ name, caps }: StreamEngine, isTyped: boolean, format: unknown = 'json'): Format {
+  if (format === 'json') return createJsonFormat(isTyped);
   if (format !== 'bytes') throw new InvalidOptionError('format', format, "'json' or 'bytes'");
   if (caps.bytes === true) return BYTES_FORMAT;
   throw new QuorateError(

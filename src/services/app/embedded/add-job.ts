@@ -26,7 +26,7 @@ export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<JobsLink,
     const { maxJobs, ...jobOptions } = options;
     const newId = (): string => `${state.context.id}-${state.sequence.value.toString(36)}`;
     const { job } = createDraft(
-      { clock, reporting, newId, isUntyped: true },
+      { clock, newId, isUntyped: true },
       resolveQueueRules(queue, maxJobs === undefined ? {} : { maxJobs }),
       input,
       jobOptions,

@@ -1,39 +1,27 @@
 /** JSON helpers for the values that recipes, such as settings and the registry, keep in a store. */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { type JsonTarget, encodeJson } from '../../../base/core/json-loss.ts';
-import { tryParseJson } from '../../../base/core/json.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
+import { checkStorable, parseStored, stringifyStored } from '../../../base/codec/stored-json.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-
-/** The object that stores a value. It is named in warnings. */
-export interface JsonOwner extends LogOptions {
-  /** A description of the owner, for the warning text. */
-  readonly what: string;
-}
+import { InvalidOptionError } from '../../../base/core/errors.ts';
 
 /**
- * Serializes a value for storage.
+ * Returns a copy of a value, as readers get it from the store.
  *
- * @param reading - whether readers get the writer's type, and whether the value is a result
- * @throws InvalidOptionError if JSON cannot represent it
+ * @param isTyped - whether readers get the writer's type
+ * @throws InvalidOptionError if JSON cannot represent it; QuorateError with code `not-encodable`
  */
-export function toJson(
-  name: string,
-  value: unknown,
-  owner: JsonOwner,
-  reading: Pick<JsonTarget, 'isTyped' | 'isResult'> = { isTyped: true },
-): string {
-  return encodeJson(value, { label: `a value of ${owner.what}`, owner, ...reading }, () => {
-    const text = tryOrUndefined(() => JSON.stringify(value));
-    if (text !== undefined) return text;
+export function copyAsStored(name: string, value: unknown, isTyped = true): unknown {
+  const text = tryOrUndefined(() => stringifyStored(value));
+  if (text === undefined) {
     const allowed = 'a value that JSON can hold: no function, no bigint, no object that contains itself';
     throw new InvalidOptionError(name, value, allowed);
-  });
+  }
+  checkStorable(name, value, isTyped);
+  return parseStored(text);
 }
 
 /** Parses a stored JSON object. Returns `null` for anything else. */
 export function parseObject(text: string): object | null {
-  const value = tryParseJson(text);
+  const value = tryOrUndefined(() => parseStored(text));
   const isObject = typeof value === 'object' && value !== null && !Array.isArray(value);
   return isObject ? value : null;
 }

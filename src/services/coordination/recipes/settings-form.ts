@@ -36,16 +36,11 @@ export function checkForStorage<Value>(
   return { checked, stored: (completed ?? JSON.parse(inputJson)) as Value };
 }
 
-/**
- * Whether `check` gives readers the writer's result, although they get the stored form as JSON.
- *
- * @throws whatever `check` throws for that JSON, so that settings which nobody could read are refused
- */
+/** Whether `check` gives readers the writer's result from the plain JSON of the stored form. */
 export function isRestored(stored: unknown, checked: unknown, check: (value: unknown) => unknown): boolean {
   const json = jsonOf(stored);
   if (json === undefined || findJsonChange(stored, true) === undefined) return true;
-  const read = check(JSON.parse(json));
-  return tryOrUndefined(() => isSame(read, checked)) === true;
+  return tryOrUndefined(() => isSame(check(JSON.parse(json)), checked)) === true;
 }
 
 function isContainer(value: unknown): value is Record<string, unknown> {

@@ -1,9 +1,10 @@
+import { stringifyStored, withDatesAsStrings } from '../../../base/codec/stored-json.ts';
 import { copyData } from '../../../base/core/copy-data.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
 import { isCount } from '../../../base/core/parsing.ts';
-import { warnerOf, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { warnerOf, type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -12,7 +13,7 @@ import { checkName } from '../checks.ts';
 import type { Entry } from '../entry.ts';
 import type { CoordinationStore, WatchEvent } from '../store.ts';
 import { signalOf } from '../waits.ts';
-import { parseObject, toJson, type JsonOwner } from './json.ts';
+import { copyAsStored, parseObject } from './json.ts';
 import { checkForStorage, isRestored } from './settings-form.ts';
 import { stoppable } from './stoppable.ts';
 
@@ -93,7 +94,7 @@ export class Settings<Value> {
   readonly #cacheAfterMs: number;
   readonly #lastSeen: LastSeenCache;
   readonly #report: Report;
-  readonly #owner: JsonOwner;
+  readonly #owner: LogOptions & { readonly what: string };
   readonly #reportWatch: Report;
   #lastValidText: string | undefined;
   /** The last invalid settings that were reported, so that each read does not report them again. */
@@ -201,7 +202,8 @@ export class Settings<Value> {
     const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
     const { checked, stored } = checkForStorage(copyData(value), this.#check);
     const isTyped = !this.#hasCheck || !isRestored(stored, checked, this.#check);
-    const copy = JSON.parse(toJson('value', stored, this.#owner, { isTyped })) as Value;
+    const dated = copyAsStored('value', stored, isTyped);
+    const copy = (isTyped ? dated : withDatesAsStrings(dated)) as Value; // a `check` that restores dates expects strings
     return { ...(await holdProcessUntil(this.#store.clock, this.#set(copy, options, { signal }))), value: checked };
   }
 
@@ -222,9 +224,9 @@ export class Settings<Value> {
       // Archive the old version first, so that a crash here leaves no gap in the history.
       if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, callOptions);
       const next = { version: version + 1, value, changedAt: Math.max(Math.floor(store.clock.wall()), 0), note };
-      const put = store.put(this.#key, JSON.stringify(next), { ...callOptions, ifRevision: entry?.revision ?? 0n });
+      const put = store.put(this.#key, stringifyStored(next), { ...callOptions, ifRevision: entry?.revision ?? 0n });
       if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
-      this.#lastValidText = JSON.stringify(next);
+      this.#lastValidText = stringifyStored(next);
       this.#lastSeen.remember(this.#lastValidText);
       if (entry !== null && entry.text === this.#reportedText && ifVersion === undefined)
         this.#warnOfOverwrite(version);

@@ -43,12 +43,6 @@ interface LocalWorker {
   wasWokenEarly: boolean;
 }
 
-/**
- * Compatibility: how long to send job results and claims as separate commands after a version 0.2 leader has rejected
- * the combined `exchange` command.
- */
-const EXCHANGE_FALLBACK_MS = 1000;
-
 /** The engine whose queues are a replicated state. */
 export class EmbeddedEngine implements Engine.JobEngine {
   readonly name = 'the embedded engine';
@@ -59,7 +53,6 @@ export class EmbeddedEngine implements Engine.JobEngine {
     keyTokens: true,
     roundTrips: true,
     maxDelay: true,
-    keepsRunAt: true,
   };
   /** The largest payload that fits in one message, in bytes. */
   readonly roomBytes: number | undefined;
@@ -80,7 +73,6 @@ export class EmbeddedEngine implements Engine.JobEngine {
    * one commit.
    */
   #sendAdd: (() => void) | undefined;
-  #retryExchangeAt = -Infinity;
   #closing: Promise<void> | undefined;
 
   constructor(access: JobsAccess, clock: Clock, random?: () => number) {
@@ -172,20 +164,11 @@ export class EmbeddedEngine implements Engine.JobEngine {
   ): EngineResult<'exchange'> {
     if (settlements.length === 0 && claim !== null)
       return { answers: [], claimed: await this.claim(queue, claim, options) };
-    if (this.#clock.now() >= this.#retryExchangeAt) {
-      try {
-        return await this.#call(options, async (state) => {
-          if (claim !== null) this.#likelyReadyQueues.delete(queue);
-          const { answers, claimed } = await state.exchange(queue, settlements, claim && withKeepsDead(claim));
-          return { answers, claimed: claimed && (await this.#decodeClaim(state, queue, claim!, claimed)) };
-        });
-      } catch (error) {
-        if (!isQuorateError(error, 'not-supported')) throw error;
-        this.#retryExchangeAt = this.#clock.now() + EXCHANGE_FALLBACK_MS;
-      }
-    }
-    const answers = await this.settle(queue, settlements, options);
-    return { answers, claimed: claim && (await this.claim(queue, claim, options).catch(throwAsUnknown)) };
+    return this.#call(options, async (state) => {
+      if (claim !== null) this.#likelyReadyQueues.delete(queue);
+      const { answers, claimed } = await state.exchange(queue, settlements, claim && withKeepsDead(claim));
+      return { answers, claimed: claimed && (await this.#decodeClaim(state, queue, claim!, claimed)) };
+    });
   }
 
   settle(queue: string, settlements: readonly Engine.Settlement[], options?: CallOptions): EngineResult<'settle'> {
@@ -267,9 +250,8 @@ export class EmbeddedEngine implements Engine.JobEngine {
 
   sweep(queue: string, rule: SweepRule, options?: Parameters<Engine.JobEngine['sweep']>[2]): EngineResult<'sweep'> {
     return this.#call(options, async (state) => {
-      const withCancelled = true;
-      const swept = (await state.hasOutdated(queue, rule)) ? await state.sweep(queue, rule, withCancelled) : 0;
-      if (typeof swept === 'number') return swept; // Compatibility: version 0.3 always returns a number
+      if (!(await state.hasOutdated(queue, rule))) return 0;
+      const swept = await state.sweep(queue, rule, true);
       options?.onCancelled?.(swept.cancelled);
       return swept.removed;
     });
@@ -292,8 +274,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
   }
 
   changeSchedule(queue: string, change: Engine.ScheduleChange, options?: CallOptions): EngineResult<'changeSchedule'> {
-    const command = change.dueAt === undefined ? 'changeSchedule' : 'changeDueSchedule';
-    return this.#call(options, (state) => state[command](queue, change));
+    return this.#call(options, (state) => state.changeSchedule(queue, change));
   }
 
   watchControl(queue: string, topic: 'cancelled' | 'schedules', wake: () => void): Cancel {
@@ -345,7 +326,6 @@ export class EmbeddedEngine implements Engine.JobEngine {
       return await call(this.#access.with({ signal }));
     } catch (error) {
       if (!isQuorateError(error) || error === signal?.reason || error.code === 'timeout') throw error;
-      if (error.code === 'unknown-function') throw memberTooOldError(error);
       const isTransient = isSessionFailure(error) || isTemporary(error);
       throw isTransient
         ? new QuorateError('unavailable', error.message, { cause: error, outcome: error.outcome })
@@ -371,20 +351,12 @@ async function fetchAll<Key, Item>(
   }
 }
 
-function memberTooOldError(cause: QuorateError): QuorateError {
-  const message = 'a member of the cluster runs a version of quorate that lacks this call; upgrade all members first';
-  return new QuorateError('not-supported', message, { cause, outcome: cause.outcome });
-}
-
 /** Rethrows the error of a follow-up query with an unknown outcome, because the command before it was applied. */
 function throwAsUnknown(error: unknown): never {
   throw withUnknownOutcome(error);
 }
 
-/**
- * Defaults `keepsDead` to `false`, which permits the eviction of cancelled jobs. Compatibility: the value must be
- * explicit, because a version 0.3 worker never sends the field.
- */
+/** Cancelled jobs are evicted only after an explicit `keepsDead: false`. Stored format: queues of 0.3 lack the field. */
 function withKeepsDead(claim: Engine.Claim): Engine.Claim {
   return { keepsDead: false, ...claim };
 }

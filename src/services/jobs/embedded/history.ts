@@ -4,7 +4,7 @@ import { indexKey, rowAt, prefixRange, type History, type ReadableState, type Ro
 /**
  * Returns a copy of a queue's `history`: the counters for the size of its finished jobs, which the memory quota uses.
  *
- * Compatibility: during a rolling upgrade, a leader running quorate 0.3 may finish or remove jobs without updating the
+ * Stored format: 0.3 finished and removed jobs without updating the
  * counters. The job totals saved with them then no longer match. In that case the byte counts restart from zero, and
  * the existing jobs are recorded as uncounted.
  */

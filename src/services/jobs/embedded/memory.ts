@@ -1,9 +1,10 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
 import { checkClock } from '../../../base/core/system.ts';
-import { unlessAborted } from '../../../base/waiting/index.ts';
+import { WakeablePause } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { unwrapResult } from '../../../replication/state/call-result.ts';
+import { visit } from '../../../replication/state/change-log.ts';
 import type { Calls } from '../../../replication/state/define.ts';
 import { Store } from '../../../replication/state/store.ts';
 import { Jobs } from '../jobs.ts';
@@ -31,7 +32,8 @@ export class MemoryAccess implements JobsAccess {
   readonly store: Store;
   readonly #clock: Clock;
   readonly #calls: Record<string, (...args: unknown[]) => Promise<unknown>> = {};
-  #changed = Promise.withResolvers<void>();
+  /** The watches of each queue, which wait for a change under its name. */
+  readonly #watches = new Map<unknown, Set<WakeablePause>>();
   #index = 0;
   #time = 0;
 
@@ -49,11 +51,18 @@ export class MemoryAccess implements JobsAccess {
   }
 
   async *watch(query: string, args: readonly unknown[], { signal }: CallOptions): AsyncGenerator<unknown> {
-    for (let lastAnswer: unknown; ;) {
-      const changed = this.#changed.promise;
-      const answer = this.#query(query, args);
-      if (answer !== lastAnswer) yield (lastAnswer = answer);
-      await unlessAborted(changed, signal);
+    const [queue] = args;
+    const changed = new WakeablePause(this.#clock);
+    const watches = this.#watches.getOrInsertComputed(queue, () => new Set()).add(changed);
+    try {
+      for (let lastAnswer: unknown; ;) {
+        signal?.throwIfAborted();
+        const answer = this.#query(query, args);
+        if (answer !== lastAnswer) yield (lastAnswer = answer);
+        else await changed.wait(Infinity, signal);
+      }
+    } finally {
+      if (watches.delete(changed) && watches.size === 0) this.#watches.delete(queue);
     }
   }
 
@@ -65,9 +74,7 @@ export class MemoryAccess implements JobsAccess {
     const time = this.#now();
     while (scheduler.next !== undefined && scheduler.next[0] <= time) changes.during(() => scheduler.takeNext());
     const result = this.store.run({ name, args }, ++this.#index, time);
-    changes.keep();
-    this.#changed.resolve();
-    this.#changed = Promise.withResolvers<void>();
+    visit(changes.take(), (_, key) => this.#watches.get(key)?.forEach((watch) => watch.wake()));
     return unwrapResult(result);
   }
 

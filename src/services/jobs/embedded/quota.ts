@@ -35,7 +35,7 @@ const REMEDY = 'add workers, retry or remove dead jobs, lower keep.done, or rais
 const SAMPLE_SIZE = 32;
 
 /**
- * Compatibility: version 0.3 did not track the size of finished jobs. Their total is estimated from a sample of this
+ * Stored format: 0.3 did not track the size of finished jobs. Their total is estimated from a sample of this
  * many jobs, across all queues.
  */
 const USAGE_SAMPLE_SIZE = 256;

@@ -48,8 +48,8 @@ export const collections = {
   /** The `dueAt` of each schedule that has one, by name. */
   dueTimes: orderedMap<string, number>(),
   /**
-   * Schedule names, ordered by `dueAt`. Compatibility: a leader running quorate 0.2 leaves stale entries here and in
-   * `dueTimes` when it deletes a schedule.
+   * Schedule names, ordered by `dueAt`. Stored format: 0.2 left stale entries here and in `dueTimes` when it
+   * deleted a schedule.
    */
   due: orderedMap<string, string>(),
   /** The source of job numbers and `order` values. */
@@ -89,7 +89,7 @@ export interface QueueStats extends Record<JobState, number>, Partial<Record<Top
 }
 
 /**
- * Counters for the size of a queue's done and cancelled jobs, which the memory quota can evict. Compatibility: if
+ * Counters for the size of a queue's done and cancelled jobs, which the memory quota can evict. Stored format: if
  * `jobs` or `finished` differs from the queue's stats, an older version has changed the queue, and counting restarts.
  */
 export interface History {

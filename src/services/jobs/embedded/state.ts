@@ -107,9 +107,7 @@ export function jobsState({ maxBytes = MAX_BYTES, msSinceElection = () => Infini
         settle(writer, queue, settlements).map(Boolean),
       ),
       changeSchedule,
-      /**
-       * Compatibility: a separate name, so that a version 0.2 leader rejects the command instead of ignoring `dueAt`.
-       */
+      /** Previous release: it sends this name for a change with `dueAt`. */
       changeDueSchedule: changeSchedule,
       claim: (state, queue: string, claim: Claim) =>
         claimAndCommit(new JobWriter(state), scopeOf(state, queue, claim.limits), claim, MAX_RESULT_BYTES),
@@ -218,11 +216,12 @@ const commands = {
       return row !== undefined && (writer.remove(row), writer.wake(queue, 'finished'), true);
     }),
   ),
-  sweep: withWriter((writer, queue: string, rule: SweepRule, withCancelled?: true) => {
+  /** Previous release: its leader needs the last argument, or it answers only with a number. */
+  sweep: withWriter((writer, queue: string, rule: SweepRule, _withCancelled: true) => {
     const rows = expiredJobs(writer.state, queue, rule, MAX_BATCH);
     const cancelled = rows.filter(({ number }) => isCancelled(writer.state, number)).length;
     for (const row of rows) writer.remove(row);
-    return withCancelled ? { removed: rows.length, cancelled } : rows.length;
+    return { removed: rows.length, cancelled };
   }),
 };
 

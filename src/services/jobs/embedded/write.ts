@@ -247,8 +247,7 @@ export class JobWriter {
 
   /**
    * Returns the next fencing token. The counters alone could repeat a token that was issued between a backup and its
-   * restore. Compatibility: they could also repeat a token that version 0.2 issued. The log index is included to stay
-   * above such tokens.
+   * restore, or by 0.2. The log index is included to stay above such tokens.
    */
   #nextToken({ key, token }: Row): number {
     const { index } = this.state.context;

@@ -53,7 +53,6 @@ export class RedisJobEngine implements Engine.JobEngine {
     keyTokens: true,
     roundTrips: true,
     maxDelay: true,
-    keepsRunAt: true,
     takesHistory: true,
   };
   readonly #keys: readonly string[];
@@ -72,7 +71,9 @@ export class RedisJobEngine implements Engine.JobEngine {
 
   /** Adds jobs. Jobs with a `history` are being migrated from another engine, and keep their state and attempts. */
   add(jobs: readonly Engine.NewJob[], options?: CallOptions): Promise<readonly boolean[]> {
-    if (jobs[0]?.history === undefined) return this.#runForFlags(options, appendJobs(['add'], jobs));
+    const add = (args: ScriptArgument[]) =>
+      this.#client.unlessEvicting('jobs', options?.signal, () => this.#runForFlags(options, args));
+    if (jobs[0]?.history === undefined) return add(appendJobs(['add'], jobs));
     const args = jobs.flatMap((job) => {
       const { state, attempts, token, finishedAt, holdsKey, progress, checkpoint, outcome } = job.history!;
       return [
@@ -86,14 +87,14 @@ export class RedisJobEngine implements Engine.JobEngine {
         outcome,
       ];
     });
-    return this.#runForFlags(options, ['add_moved', ...args]);
+    return add(['add_moved', ...args]);
   }
 
   upsert(_queue: string, jobs: readonly Engine.UpsertedJob[], options?: CallOptions): Promise<readonly string[]> {
     const args = jobs.flatMap((job) =>
       appendJobs(job.ifWaiting === 'keep' ? ['keep'] : ['replace', job.maxDelayMs], [job]),
     );
-    return this.#run(options, ['upsert', ...args]);
+    return this.#client.unlessEvicting('jobs', options?.signal, () => this.#run(options, ['upsert', ...args]));
   }
 
   async claim(queue: string, claim: Engine.Claim, options?: CallOptions): Promise<Engine.Claimed> {

@@ -1,5 +1,6 @@
+import { stringifyStored } from '../../../base/codec/stored-json.ts';
 import type { Clock } from '../../../base/core/clock.ts';
-import type { Definition } from './definition.ts';
+import { restoresDates, type Definition } from './definition.ts';
 import { checksumOf, redefine, REMEMBER_MS, type Redefinition } from './plan.ts';
 import type { ScheduleRecord } from './record.ts';
 
@@ -69,10 +70,12 @@ export class DefinitionContest {
     const storedChecksum = checksumOf(definition);
     const pendingChallenge = this.#pendingChallenge;
     this.reset();
-    if (storedChecksum === this.#checksum) return contestedAt === undefined ? {} : { record: uncontested };
+    if (storedChecksum === this.#checksum) {
+      const isCurrent = contestedAt === undefined && !restoresDates(this.#definition, definition);
+      return isCurrent ? {} : { record: { ...uncontested, definition: this.#definition } };
+    }
     if (definition.runBy === 'workers' || definition.version > this.#definition.version) return {};
-    // Compatibility: if `defended` does not match, the definition may come from version 0.3.0, which never answers
-    // challenges. Leave it alone for a day.
+    // Stored format: without a matching `defended`, nothing shows that the writer answers challenges, so wait a day.
     if (defended !== storedChecksum && now - (replaced.at(-1)?.[1] ?? record.since) < REMEMBER_MS) return {};
     if (this.#lastChallenge?.checksum === storedChecksum && this.#lastChallenge.contestedAt !== contestedAt)
       this.#replaceableChecksum = storedChecksum;
@@ -82,6 +85,6 @@ export class DefinitionContest {
     this.#pendingChallenge =
       pendingChallenge?.contestedAt === contestedAt ? pendingChallenge : { contestedAt, since: this.#clock.now() };
     if (this.#clock.now() - this.#pendingChallenge.since < DEFENSE_TIMEOUT_MS) return {};
-    return redefine(this.#name, JSON.stringify(record), this.#definition, now, storedChecksum);
+    return redefine(this.#name, stringifyStored(record), this.#definition, now, storedChecksum);
   }
 }

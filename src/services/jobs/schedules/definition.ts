@@ -1,11 +1,11 @@
+import { withDatesAsStrings } from '../../../base/codec/stored-json.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber } from '../../../base/core/options.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
 import { MAX_BATCH, MAX_TEXT_BYTES } from '../engine.ts';
 import { MAX_MS } from '../rules.ts';
 import { encode } from '../../engine-client/strings.ts';
 import { decode } from '../values.ts';
-import { aliasedZone, foreignSyntaxError } from './foreign-syntax.ts';
+import { foreignSyntaxError } from './foreign-syntax.ts';
 import { timingOf, type Trigger } from './timing.ts';
 
 /** What a schedule does with its slots, the times at which it is due. */
@@ -65,12 +65,6 @@ export type ScheduleDefinition<Input = unknown> = ScheduleRules<Input> &
          * @defaultValue `'UTC'`, not the zone of the machine
          */
         readonly zone?: string;
-        /** Another name for `zone`. @deprecated Use `zone`. @defaultValue none */
-        readonly tz?: string | null | undefined;
-        /** Another name for `zone`. @deprecated Use `zone`. @defaultValue none */
-        readonly timezone?: string | null | undefined;
-        /** Another name for `zone`. @deprecated Use `zone`. @defaultValue none */
-        readonly timeZone?: string | null | undefined;
         readonly everyMs?: undefined;
       }
     | {
@@ -92,17 +86,16 @@ type Rules = Required<Omit<ScheduleRules, 'input' | 'runBy'>> & {
 /** A definition with its defaults, as it is stored. */
 export type Definition = Trigger & Rules;
 
-export const DEFINITION_KEYS = 'cron zone tz timezone timeZone everyMs input missed overlap maxBacklog version runBy';
+export const DEFINITION_KEYS = 'cron zone everyMs input missed overlap maxBacklog version runBy';
 
 /**
  * Validates and normalizes a definition, so that equal definitions have the same JSON.
  *
  * @throws InvalidOptionError; QuorateError with code `not-encodable` or `too-large`
  */
-export function checkDefinition(options: ScheduleDefinition, logging: LogOptions = {}): Definition {
-  let trigger = triggerOf(options);
+export function checkDefinition(options: ScheduleDefinition): Definition {
+  const trigger = triggerOf(options);
   if ('cron' in trigger) {
-    trigger = { cron: trigger.cron, zone: options.zone ?? aliasedZone(options, logging) ?? trigger.zone };
     try {
       timingOf(trigger); // throws for a wrong expression or an unknown zone
     } catch (error) {
@@ -130,8 +123,13 @@ export function checkRules(options: ScheduleRules): Rules {
     maxBacklog: checkNumber('maxBacklog', maxBacklog, { min: 1, max: MAX_BATCH }),
     version: checkNumber('version', version, { min: 0 }),
     ...(input !== undefined && { input: decode(encode('the input', input, MAX_TEXT_BYTES)) }),
-    ...(runBy === 'workers' && { runBy }), // Compatibility: omit the default, so that the JSON equals that of 0.2.0
+    ...(runBy === 'workers' && { runBy }), // Stored format: the default is omitted, and checksums depend on that
   };
+}
+
+/** Whether two definitions with equal checksums differ in that only `given` has dates, which 1.1.0 stores as strings. */
+export function restoresDates(given: Definition, stored: Definition): boolean {
+  return withDatesAsStrings(given.input) !== given.input && withDatesAsStrings(stored.input) === stored.input;
 }
 
 /** Extracts a definition's cron expression or interval. @throws InvalidOptionError */

@@ -117,8 +117,7 @@ export class ScheduleDispatcher {
     const record = readRecord(stored.name, stored.text);
     if (record instanceof QuorateError) return this.#postpone(stored, now, record);
     const snapshot = createScheduleSnapshot(this.#link, this.#rules, { ...stored, now }, this.#signal);
-    // Compatibility: version 0.2.0 changes a schedule without its entry in the index. Storing it again corrects the
-    // entry.
+    // Stored format: 0.2.0 changed schedules without their entries in the index. Storing one again corrects its entry.
     if (record.definition.runBy !== 'workers' || (record.next ?? Infinity) > now) return snapshot.replace(record, []);
     const unfinishedRuns = await snapshot.stillOpen(record);
     const startedAt = (await snapshot.shouldSkipDueRuns?.(record)) ? Infinity : 0;

@@ -2,12 +2,8 @@
  * Detects cron expressions and time zones from other systems that would be misread here. Only new definitions are
  * checked: stored ones keep running.
  */
-import { describeValue, InvalidOptionError } from '../../../base/core/errors.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
-import { isZone, timingOf, type Trigger } from './timing.ts';
-
-/** What BullMQ, pg-boss, node-cron and Kubernetes call the option `zone`. */
-const ZONE_ALIASES = ['tz', 'timezone', 'timeZone'];
+import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { timingOf, type Trigger } from './timing.ts';
 
 /** Abbreviations that the platform reads as a far-away zone, each with the zone that people mean. */
 const MISREAD_ZONES: Readonly<Record<string, string>> = {
@@ -17,18 +13,6 @@ const MISREAD_ZONES: Readonly<Record<string, string>> = {
   NST: 'America/St_Johns',
   SST: 'Pacific/Pago_Pago',
 };
-
-/** The zone from a deprecated alias of `zone`. Compatibility: an invalid one is ignored, not refused. */
-export function aliasedZone(options: object, logging: LogOptions): string | undefined {
-  for (const alias of ZONE_ALIASES) {
-    const zone: unknown = Reflect.get(options, alias);
-    if (typeof zone !== 'string' || zone === '') continue;
-    if (isZone(zone) && !(zone.toUpperCase() in MISREAD_ZONES)) return zone;
-    const remedy = 'set zone to a full name such as America/New_York';
-    warn(logging, 'unknown-option', `the ${alias} ${describeValue(zone)} of a schedule is ignored; ${remedy}`);
-  }
-  return undefined;
-}
 
 const WEEKDAY_HINT = 'write weekdays as names such as MON, since 1 is Monday here';
 

@@ -128,8 +128,8 @@ export class QueueSchedules {
     checkOptions('definition', options, 'an object with cron or everyMs');
     refuseUnknownKeys('a schedule', options, `${DEFINITION_KEYS} signal`);
     const signal = checkSignal(options.signal);
-    const { engine, reporting } = this.#link;
-    const definition = checkSize(checkDefinition(options, reporting));
+    const { engine } = this.#link;
+    const definition = checkSize(checkDefinition(options));
     if (definition.runBy === 'workers' && engine.dueSchedules === undefined) {
       const message = `runBy: 'workers' needs an engine with dueSchedules, which ${engine.name} lacks; leave runBy out`;
       throw new QuorateError('not-supported', message);

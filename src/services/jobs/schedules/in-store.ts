@@ -2,11 +2,11 @@
  * Schedules that need no job queue. The schedule is a record in a coordination store, whose `open` field lists the
  * scheduled times (slots) whose runs have not finished.
  */
+import { checkStorable } from '../../../base/codec/stored-json.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
-import { checkJsonChange } from '../../../base/core/json-loss.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
 import { warn } from '../../../base/core/report.ts';
 import { systemRandom } from '../../../base/core/system.ts';
@@ -88,8 +88,8 @@ export async function openSchedule<Input = undefined>(
   refuseUnknownKeys('a schedule', definition, DEFINITION_KEYS);
   const [{ clock }, key] = [store, keyOf(checkName('the name of the schedule', name))];
   const logging = { log: options.log ?? logOf(store) };
-  const checked = checkDefinition(definition, logging);
-  checkJsonChange(definition.input, { label: `the input of the schedule ${name}`, owner: logging, isTyped: true });
+  const checked = checkDefinition(definition);
+  checkStorable(`the input of the schedule ${name}`, definition.input);
   if (checked.runBy !== undefined)
     throw new InvalidOptionError('runBy', checked.runBy, 'left out, since a store has no workers; use Queue.schedule');
   const runs = new SlotRuns(store, name, checkHandler('handler', handler) as SlotHandler, options);

@@ -6,7 +6,7 @@ import { crc32 } from '../../../base/core/crc32.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { encoder } from '../../../base/core/utf8.ts';
-import { triggerOf, type Definition } from './definition.ts';
+import { restoresDates, triggerOf, type Definition } from './definition.ts';
 import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.ts';
 import { foreignSyntaxError } from './foreign-syntax.ts';
 import { timingOf, type Timing } from './timing.ts';
@@ -58,7 +58,8 @@ export function redefine(
       warning: new QuorateError(old.code, `the stored schedule ${name} was damaged, and has been replaced`),
     };
   }
-  if (JSON.stringify(definition) === JSON.stringify(old.definition)) return { warning };
+  if (JSON.stringify(definition) === JSON.stringify(old.definition))
+    return restoresDates(definition, old.definition) ? { record: { ...old, definition }, warning } : { warning };
   const recent = old.replaced.filter(([, replacedAt]) => now - replacedAt < REMEMBER_MS);
   const { version } = old.definition;
   const mayRevert = definition.runBy === 'workers' || previousChecksum === checksumOf(old.definition);

@@ -1,4 +1,5 @@
 /** The stored form of a schedule, and its parser. A slot is a time at which the schedule is due. */
+import { parseStored } from '../../../base/codec/stored-json.ts';
 import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
 import { isCount } from '../../../base/core/parsing.ts';
 import { checkRules, triggerOf, type Definition, type ScheduleDefinition } from './definition.ts';
@@ -81,7 +82,7 @@ const isPairs = (list: unknown): boolean =>
 export function readRecord(name: string, text: string): ScheduleRecord | QuorateError {
   let cause: unknown;
   try {
-    const record = JSON.parse(text) as ScheduleRecord;
+    const record = parseStored(text) as ScheduleRecord;
     const { format, definition, since, next, last, missed, skipped, open, replaced } = record;
     if (isCount(format) && format > FORMAT) {
       const message = `the schedule ${name} is stored in the unknown format ${String(format)}; upgrade quorate in this process`;

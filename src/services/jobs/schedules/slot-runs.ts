@@ -1,3 +1,4 @@
+import { stringifyStored } from '../../../base/codec/stored-json.ts';
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
@@ -74,7 +75,7 @@ export async function putRecord(
   record: ScheduleRecord,
   options: WriteOptions,
 ): Promise<boolean> {
-  return (await nullOnError('conflict', store.put(key, JSON.stringify(record), options))) !== null;
+  return (await nullOnError('conflict', store.put(key, stringifyStored(record), options))) !== null;
 }
 
 /**

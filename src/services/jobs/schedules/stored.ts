@@ -2,11 +2,11 @@
  * Reads and writes the schedules in a job engine. A slot is a time at which a schedule is due, and an open run is a
  * slot's unfinished job.
  */
+import { stringifyStored } from '../../../base/codec/stored-json.ts';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { byteLength } from '../../../base/core/utf8.ts';
 import { createDraft } from '../draft.ts';
 import type { JobEngine, NewJob, ScheduleChange } from '../engine.ts';
-import { ifSupported } from '../health.ts';
 import type { JobsLink } from '../link.ts';
 import type { QueueRules } from '../rules.ts';
 import type { Definition } from './definition.ts';
@@ -37,7 +37,7 @@ export async function readPage<Input>(
   page: { readonly after: string | null; readonly limit: number },
   signal: AbortSignal,
 ): Promise<{ readonly now: number; readonly infos: ScheduleInfo<Input>[] }> {
-  const paged = await ifSupported(engine.listSchedules?.(queue, page, { signal }));
+  const paged = await engine.listSchedules?.(queue, page, { signal });
   const { now, schedules } = paged ?? (await engine.schedules(queue, null, { signal }));
   const later = schedules.filter(({ name }) => name > (page.after ?? '')).sort((a, b) => (a.name < b.name ? -1 : 1));
   return { now, infos: later.slice(0, page.limit).map(({ name, text }) => scheduleInfoOf(name, text, now)) };
@@ -49,7 +49,7 @@ export function createScheduleChange(
   expected: string | null,
   record: ScheduleRecord | null,
 ): ScheduleChange {
-  const change = { name, expected, text: record && JSON.stringify(record), jobs: [] };
+  const change = { name, expected, text: record && stringifyStored(record), jobs: [] };
   return record?.definition.runBy === 'workers' && record.next !== null ? { ...change, dueAt: record.next } : change;
 }
 
@@ -115,7 +115,7 @@ function groupOpenRuns({ open, definition }: ScheduleRecord, slots: readonly num
 
 /** Checks that a definition fits in a stored schedule record. @throws QuorateError with code `too-large` */
 export function checkSize(definition: Definition): Definition {
-  const bytes = byteLength(JSON.stringify(definition));
+  const bytes = byteLength(stringifyStored(definition));
   const maxBytes = MAX_RECORD_BYTES - RESERVED_BYTES;
   if (bytes <= maxBytes) return definition;
   const remedy = 'store the input elsewhere, and pass its name';

@@ -103,7 +103,7 @@ function parse(cron: string, zone: string): Cron {
   }
 }
 
-export function isZone(timeZone: string): boolean {
+function isZone(timeZone: string): boolean {
   try {
     return typeof timeZone === 'string' && Boolean(new Intl.DateTimeFormat('en-US', { timeZone }));
   } catch {

@@ -76,7 +76,6 @@ export class SqlEngine implements InternalEngine {
       keyTokens: true,
       roundTrips: true,
       maxDelay: true,
-      keepsRunAt: true,
       takesHistory: true,
     };
     this.access = new TableAccess(connections, {

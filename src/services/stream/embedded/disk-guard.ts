@@ -1,6 +1,5 @@
 /** Protects the members of an embedded stream cluster from running out of disk space. */
 import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { seeRecoveryGuide } from '../../../replication/log/log-errors.ts';
 import type { DiskUsage } from '../../../replication/log/node-internals.ts';
@@ -128,9 +127,7 @@ export class DiskGuard {
 
   async #fetchUsage(member: NodeId): Promise<DiskUsage | undefined> {
     const answer = await this.peers!.ask(member, { $cluster: 'capacity' }, { timeoutMs: MEASURE_TIMEOUT_MS }).catch(
-      // After a timeout, keep the member's last measurement. Compatibility: after any other error, discard it: the
-      // member may have been rolled back to release 0.3.0, which does not support this request.
-      (error: unknown) => isQuorateError(error, 'timeout') || this.#admissionLimits.delete(member),
+      () => undefined, // the member's last measurement stays
     );
     return parseCapacity(answer).find(({ resource }) => resource === 'disk');
   }

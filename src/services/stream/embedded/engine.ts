@@ -91,9 +91,8 @@ export class EmbeddedEngine implements Engine.StreamEngine {
   }
 
   async find(name: string, options?: CallOptions): Promise<Engine.StreamInfo | undefined> {
-    // Compatibility: search the result, because a member running release 0.2.0 ignores `only` and lists all streams.
-    const listed = await this.#request<Engine.StreamInfo[]>({ $stream: 'list', only: name }, options);
-    return listed.find((info) => info.name === name);
+    const [info] = await this.#request<Engine.StreamInfo[]>({ $stream: 'list', only: name }, options);
+    return info;
   }
 
   async append(
@@ -135,14 +134,13 @@ export class EmbeddedEngine implements Engine.StreamEngine {
 
   async trimmedTime({ name, id }: Engine.StreamInfo, partition: number, options?: CallOptions): Promise<number | null> {
     const bounds = await this.#request<{ time?: number }[]>({ $stream: 'bounds', name, id, withTimes: true }, options);
-    return bounds[partition]!.time ?? null; // Compatibility: release 0.2.0 does not send this field
+    return bounds[partition]!.time ?? null;
   }
 
   async deduplicationWindowMs({ name, id }: Engine.StreamInfo, options?: CallOptions): Promise<number> {
     const request = { $stream: 'bounds', name, id, withDeduplicationWindow: true } as const;
-    const [first] = await this.#request<{ deduplicationWindowMs?: number }[]>(request, options);
-    // Compatibility: release 0.4.0 does not send this field.
-    return first!.deduplicationWindowMs ?? Engine.DEDUPE_WINDOW_MS;
+    const [first] = await this.#request<{ deduplicationWindowMs: number }[]>(request, options);
+    return first!.deduplicationWindowMs;
   }
 
   async readKey(

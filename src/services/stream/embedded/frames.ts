@@ -105,8 +105,8 @@ export function encodeDigests(digests: readonly (readonly number[] | undefined)[
 }
 
 /**
- * Reads a digest from the output of {@link encodeDigests}. Compatibility: never throws on malformed input, because a
- * leader of an older release replicates these bytes without validating them.
+ * Reads a digest from the output of {@link encodeDigests}. Stored format: never throws on malformed input, because
+ * 0.4.0 logged these bytes without validating them.
  */
 export function digestAt(bytes: Uint8Array | undefined, index: number): readonly [number, number, number] | undefined {
   if (!isBytes(bytes)) return undefined;

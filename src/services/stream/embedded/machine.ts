@@ -175,7 +175,6 @@ export class StreamsMachine<Answer> implements StateMachine<Answer> {
 
   snapshot(): AsyncIterable<Uint8Array> {
     this.#deletableCount = this.state.droppedFiles.length;
-    this.state.needsSnapshot = false;
     this.state.droppedBytes = 0;
     return this.#trackSize(
       this.#encodeSnapshot(this.state.save(), this.state.segments().values(), this.#store.snapshot()),

@@ -34,8 +34,7 @@ export type Change =
       readonly appends: readonly number[];
       readonly records: Uint8Array;
       /**
-       * The digests of the records with user-supplied ids, for deduplication; see `customIdDigest`. Compatibility:
-       * release 0.4.0 replicates this field, but does not use it.
+       * The digests of the records with user-supplied ids, for deduplication; see `customIdDigest`.
        */
       readonly given?: Uint8Array;
     } & StreamRef)
@@ -90,10 +89,7 @@ export function recordCountOf({ appends }: AppendChange): number {
   return appends.reduce((sum, value, index) => (index % 3 === 2 ? sum + value : sum), 0);
 }
 
-/**
- * Commands that need version 2 of the log encoding. Compatibility: a member running release 0.2.0 cannot decode them
- * and stops, so the leader uses them only when no version 1 command will do.
- */
+/** Commands that are stored with version 2 of the log encoding. */
 export type Format2Change =
   | { readonly $stream: 'addKey'; readonly madeFor: string; readonly key: Uint8Array }
   | ({ readonly $stream: 'appendEncrypted'; readonly nonces: Nonces } & Omit<AppendChange, '$stream'>)

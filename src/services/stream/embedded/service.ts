@@ -5,8 +5,7 @@ import { inMicrotask } from '../../../base/core/microtask.ts';
 import { unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
 import { NotLeaderError } from '../../../replication/log/log-errors.ts';
 import type { ReplicatedLog } from '../../../replication/log/replicated-log.ts';
-import { type StreamDefinition, type StreamInfo } from '../engine.ts';
-import { canCreateStream } from '../stream-count.ts';
+import type { StreamInfo } from '../engine.ts';
 import type { FetchRound } from './catch-up.ts';
 import type { DiskGuard } from './disk-guard.ts';
 import { canFindDuplicates, withOriginalVersions, withoutDuplicates } from './late-repeats.ts';
@@ -178,21 +177,6 @@ export class StreamsService {
     return this.#propose({ $stream: 'addKey', madeFor: label, key: this.#deps.machine.state.dataKeys.generate() }, 2);
   }
 
-  /**
-   * Creates or updates a stream. Stored format: the `open` command counts ordinary and dead-letter streams against one
-   * limit. At that limit, falls back to `openMore`, which counts them separately.
-   */
-  async #open(definition: StreamDefinition): Promise<unknown> {
-    const { machine } = this.#deps;
-    try {
-      return await this.#propose({ ...definition, $stream: 'open' });
-    } catch (error) {
-      if (!isQuorateError(error, 'stream-full') || !canCreateStream(definition.name, machine.state.streams))
-        throw error;
-      return this.#propose({ ...definition, $stream: 'openMore' }, 2);
-    }
-  }
-
   /** Runs a query. If the query hits damaged data, attempts a repair and retries. */
   async #queryAndRepair(request: Query, signal: AbortSignal | undefined): Promise<unknown> {
     const { machine, report } = this.#deps;
@@ -238,7 +222,9 @@ export class StreamsService {
       return Array.from(state.streams.values(), ({ info }) => info).sort((a, b) => (a.name < b.name ? -1 : 1));
     if (request.$stream === 'open') {
       const info = state.streams.get(request.name)?.info;
-      return info !== undefined && hasLimits(info, withLimits(info, request)) ? info : this.#open(request);
+      return info !== undefined && hasLimits(info, withLimits(info, request))
+        ? info
+        : this.#propose({ ...request, $stream: 'openMore' }, 2);
     }
     const stream = state.find(request);
     const { info, partitions } = stream;
@@ -379,12 +365,12 @@ export class StreamsService {
    */
   #reclaimSoon(waitedMs = RECLAIM_MS): void {
     const { machine, clock, guard } = this.#deps;
-    if (machine.state.droppedFiles.length === 0 && !machine.state.needsSnapshot) return;
+    if (machine.state.droppedFiles.length === 0) return;
     this.#cancelReclaim ??= clock.after(RECLAIM_MS, () => {
       this.#cancelReclaim = undefined;
       const { state, sizes } = machine;
       const isWorthIt = sizes.snapshot + sizes.growth <= Math.max(state.droppedBytes, SMALL_SNAPSHOT_BYTES);
-      if (isWorthIt || state.needsSnapshot || waitedMs >= MAX_RECLAIM_MS || guard?.isLow() === true) this.#snapshot();
+      if (isWorthIt || waitedMs >= MAX_RECLAIM_MS || guard?.isLow() === true) this.#snapshot();
       else this.#reclaimSoon(waitedMs + RECLAIM_MS);
     });
   }

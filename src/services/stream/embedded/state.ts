@@ -1,9 +1,9 @@
 /**
  * The replicated state of embedded streams, and the code that applies commands to it.
  *
- * The command `cut` trims partitions, `addKey` stores an encryption key under the label `madeFor`, and `openMore` is an
- * `open` that counts dead-letter streams against a separate limit. Custom record ids, which the user supplies,
- * are deduplicated over a longer window than generated ids.
+ * The command `cut` trims partitions, `addKey` stores an encryption key under the label `madeFor`, and `openMore`
+ * creates or updates a stream. Custom record ids, which the user supplies, are deduplicated over a longer window than
+ * generated ids.
  */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { decoder } from '../../../base/core/utf8.ts';
@@ -32,8 +32,7 @@ export interface StoredStream {
 
 /**
  * The contents of a snapshot. `tables` holds the hash tables of recent record ids, used for deduplication, followed by
- * the key index of each versioned partition, and the hash tables of custom ids. Compatibility: release 0.4.0 ignores
- * those last tables.
+ * the key index of each versioned partition, and the hash tables of custom ids.
  */
 export interface SavedState {
   readonly head: {
@@ -41,7 +40,7 @@ export interface SavedState {
     readonly time: number;
     readonly spans: readonly GenerationSpan[];
     /**
-     * The metadata of the tables of user-supplied ids. Compatibility: absent in a snapshot written by release 0.4.0.
+     * The metadata of the tables of user-supplied ids. Stored format: absent in a snapshot of 0.4.0.
      */
     readonly given?: { readonly spans: readonly GenerationSpan[]; readonly evictedAt: number | null };
     readonly streams: readonly (readonly [Engine.StreamInfo, index: number, readonly SavedPartition[]])[];
@@ -94,11 +93,6 @@ export class StreamsState {
   droppedBytes = 0;
   readonly erasures: Erasure[] = [];
   readonly dataKeys: DataKeys;
-  /**
-   * Whether an `openMore` was applied since the last snapshot. Compatibility: release 0.2.0 cannot replay that command,
-   * but can read a later snapshot.
-   */
-  needsSnapshot = false;
   readonly #disk: Disk;
   readonly #recentIds: RecentRecordIds;
   /**
@@ -251,8 +245,8 @@ export class StreamsState {
 
   #open(definition: Command & { $stream: 'open' | 'openMore' }): Engine.StreamInfo {
     const { name, id, partitions, hash, versioned } = definition;
-    this.needsSnapshot ||= definition.$stream === 'openMore';
     if (!this.streams.has(name)) {
+      // Stored format: `open` counts ordinary and dead-letter streams against one limit.
       const canCreate =
         definition.$stream === 'open' ? this.streams.size < Engine.MAX_STREAMS : canCreateStream(name, this.streams);
       if (!canCreate) throw tooManyStreams(definition);

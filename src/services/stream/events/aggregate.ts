@@ -1,3 +1,4 @@
+import { parseStored } from '../../../base/codec/stored-json.ts';
 import { rememberData } from '../../../base/core/copy-data.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
@@ -292,7 +293,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     const records = list.map((data) => toNewRecord({ data }, () => link.newId(), this.#stream.parts.format));
     if (records.length === 0) return resultOf(current, [], { isRepeat: false });
     const parseEvent = async ({ data }: { readonly data: string }): Promise<Event> =>
-      (this.#schema ? await parseData(this.#schema, JSON.parse(data), 'an event') : JSON.parse(data)) as Event;
+      (this.#schema ? await parseData(this.#schema, parseStored(data), 'an event') : parseStored(data)) as Event;
     // Parse twice, since `evolve` may mutate the events that it receives.
     const [events, eventsToFold] = [
       await Promise.all(records.map(parseEvent)),
@@ -315,7 +316,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     expected: number,
   ): Promise<AppendResult<Position | null> | undefined> {
     const { clock, engine } = this.#log.link;
-    const drafts = records.map(({ id, data }) => ({ id, key, headers, data: JSON.parse(data) as Written }));
+    const drafts = records.map(({ id, data }) => ({ id, key, headers, data: parseStored(data) as Written }));
     const mayBePassed = true; // appends for other keys may overtake this append while it is blocked
     const startedAt = clock.now();
     try {

@@ -2,7 +2,7 @@
  * Run-time checks that catch common mistakes in the `initial` and `evolve` callbacks and the streams given to
  * aggregates and projections.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { isNativePromise } from '../../../base/core/realms.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
 import { checkSync, isGenerator, tryOrUndefined } from '../../../base/core/callback-results.ts';
@@ -11,23 +11,20 @@ import type { Offsets } from '../position.ts';
 import type { Stream, StreamParts } from '../stream.ts';
 import { serializeState } from './state-text.ts';
 
-const SHARED_STATE_WARNING =
-  'the results of initial share an object that was changed, so keys get the state of other keys; return structuredClone(state)';
-
 /**
- * Wraps `initial` to warn if the states that it returns share an object that was mutated. The wrapper keeps the first
+ * Wraps `initial` to throw if the states that it returns share an object that was mutated. The wrapper keeps the first
  * state as a canary and never hands it out, so the canary can change only through a shared object.
  */
-export function checkedInitial<State>({ name, link }: Log, initial: () => State): () => State {
+export function checkedInitial<State>({ name }: Log, initial: () => State): () => State {
   const create = (): State => checkSync('initial', initial());
   let canary: { readonly state: State; readonly text: string | undefined } | undefined;
   return () => {
     const state = canary === undefined ? create() : canary.state;
     const text = trySerialize(state);
     canary ??= { state, text };
-    if (text !== canary.text)
-      link.warnOnce(`shared ${name}`, 'invalid-option', () => `in the stream ${name}, ${SHARED_STATE_WARNING}`);
-    return create();
+    if (text === canary.text) return create();
+    const problem = `in the stream ${name}, the results of initial share an object that evolve has changed`;
+    throw new QuorateError('invalid-option', `${problem}; return a new object, such as structuredClone(state)`);
   };
 }
 

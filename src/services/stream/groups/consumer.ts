@@ -116,9 +116,7 @@ export class Consumer implements AsyncDisposable {
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
-    const checked = redirectWarnings(link.warnOnce, () =>
-      resolveConsumerRules(options, link.newId(), link.defaultAttempts, link.engine),
-    );
+    const checked = redirectWarnings(link.warnOnce, () => resolveConsumerRules(options, link.newId(), link.engine));
     const rules = { ...checked, mayGiveUp };
     const reporting = link.reportingOf(options);
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));

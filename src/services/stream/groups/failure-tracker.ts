@@ -182,7 +182,7 @@ export function stuckRecordsOf({ partitions, notes = [] }: Pick<StoredGroup, 'pa
   return notes.flatMap((note, partition) => {
     const { stuck, at, seek } = JSON.parse(note ?? '{}') as CommitMetadata;
     if (stuck === undefined) return [];
-    // Compatibility: a consumer that runs release 0.4.0 and stores positions in a database (`at` is set) copies `stuck`
+    // Stored format: a consumer of 0.4.0 that stored positions in a database (`at` is set) copied `stuck`
     // unchanged into its commits. So ignore the field if the group has since moved past the record, or a seek has
     // happened.
     const isStale = stuck.record.offset < partitions[partition]!.offset! || (at !== undefined && seek !== stuck.seek);

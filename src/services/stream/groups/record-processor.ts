@@ -144,10 +144,10 @@ export class RecordProcessor {
       { ...rules, maxAttempts: isNewerFormat ? Infinity : limit },
       link.random,
     );
-    // `postponeMs` is the delay from a `RetryLaterError`, which normally does not count as an attempt. A projection
+    // `postponeMs` is the delay from a `RetryLaterError`, which does not count as an attempt. A projection
     // (`mayGiveUp` is false) does count it: there the count never leads to a dead letter, and only decides when other
     // keys may overtake the record.
-    if (rules.mayGiveUp && !rules.countsDelays && verdict.postponeMs !== undefined) {
+    if (rules.mayGiveUp && verdict.postponeMs !== undefined) {
       observeRetry(link.clock, group, verdict.postponeMs, error);
       return { backoffMs: verdict.postponeMs, isUncounted: true };
     }

@@ -69,11 +69,11 @@ export interface ConsumeOptions extends LogOptions {
   /**
    * How many times a record may fail before it becomes a dead letter and the next record of its key proceeds. With
    * `Infinity`, no record is skipped. Repeated crashes of the process during a record count as failures; without this
-   * option, five crashes make a dead letter, and a `RetryLaterError` does not count.
+   * option, five crashes make a dead letter. A `RetryLaterError` never counts.
    *
    * If you set this option below 4, it still takes four crashes to make a dead letter.
    *
-   * @defaultValue 10, or 150 with `openApp`
+   * @defaultValue 150, which with the default backoff outlasts an outage of an hour
    */
   readonly maxAttempts?: number;
   /**
@@ -171,8 +171,6 @@ const MAX_CRASHES = 5;
 export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'onError' | 'log'>> {
   /** Replaces `maxAttempts` for a record that crashes its process. */
   readonly maxCrashes: number;
-  /** Compatibility: a `RetryLaterError` counts as a failed attempt if the user set `maxAttempts`. */
-  readonly countsDelays: boolean;
   /** `undefined` without `database`. */
   readonly table: PositionTable | undefined;
 }
@@ -181,7 +179,6 @@ export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'o
 export function resolveConsumerRules(
   options: Partial<ConsumeInOptions>,
   newId: string,
-  defaultAttempts = 10,
   engine?: object,
 ): ConsumerRules {
   const keys =
@@ -189,7 +186,7 @@ export function resolveConsumerRules(
   checkOptionKeys('consume', checkOptions('options', options), keys);
   const {
     from = 'start',
-    maxAttempts = defaultAttempts,
+    maxAttempts = 150,
     backoffMs = 1000,
     timeoutMs = Infinity,
     drainMs = 8000,
@@ -205,7 +202,6 @@ export function resolveConsumerRules(
     concurrency: checkNumber('concurrency', concurrency, { min: 1, max: 10_000 }),
     maxAttempts: maxAttempts === Infinity ? Infinity : checkNumber('maxAttempts', maxAttempts, { min: 1 }),
     maxCrashes: options.maxAttempts ?? MAX_CRASHES,
-    countsDelays: options.maxAttempts !== undefined,
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false }),

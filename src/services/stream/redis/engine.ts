@@ -112,7 +112,9 @@ export class RedisStreamEngine implements Engine.StreamEngine {
       records: records.map((record) => toScriptRecord(stream, record)),
     }));
     const args = ['append', stream.id, JSON.stringify(sent)];
-    const decisions = await this.#run<Decision[]>(stream, partitions, args, options);
+    const decisions = await this.#client.unlessEvicting('records', options?.signal, () =>
+      this.#run<Decision[]>(stream, partitions, args, options),
+    );
     return decisions.map((decision, index) => toAppendResult(stream, appends[index]!, decision));
   }
 

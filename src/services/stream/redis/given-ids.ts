@@ -12,8 +12,7 @@ export function customIdField(stream: StreamInfo, record: NewRecord): string | u
 
 /**
  * The Lua functions that store and evict digests. Digests that are written together form a numbered batch, and the
- * oldest batch is evicted first. Compatibility: they are kept in the metadata hash instead of a separate key, so that
- * older releases also delete them when they delete the stream.
+ * oldest batch is evicted first. They are kept in the metadata hash, so they go when the stream is deleted.
  */
 export const CUSTOM_IDS = String.raw`
 local GIVEN_MS, MIN_GIVEN, MAX_GIVEN, BYTES_PER_GIVEN = ${CUSTOM_ID_WINDOW_MS}, 2 ^ 14, 2 ^ 18, 200

@@ -15,7 +15,6 @@ import {
   type Settlement,
   type StoredJob,
 } from '../../../services/jobs/engine.ts';
-import { ifSupported } from '../../../services/jobs/health.ts';
 import { JobsLink } from '../../../services/jobs/link.ts';
 import { MAX_MS } from '../../../services/jobs/rules.ts';
 import { readRecord } from '../../../services/jobs/schedules/record.ts';
@@ -150,7 +149,7 @@ class QueueMove {
   async #claimExpired(): Promise<Settlement[][]> {
     const batches: Settlement[][] = [];
     for (;;) {
-      const stalls = await this.#source((engine, options) => ifSupported(engine.stalls?.(this.#queue, options)));
+      const stalls = await this.#source(async (engine, options) => engine.stalls?.(this.#queue, options));
       if (!stalls || (stalls.firstLeaseEndsAt ?? Infinity) > stalls.now) return batches;
       // A job with an expired lease still counts as running, so `concurrency: 1` keeps this claim from taking waiting
       // jobs.
@@ -311,7 +310,7 @@ class QueueMove {
     for (;;) {
       const { schedules } = await this.#source(
         async (engine, options) =>
-          (await ifSupported(engine.listSchedules?.(queue, { after: null, limit: MAX_BATCH }, options))) ??
+          (await engine.listSchedules?.(queue, { after: null, limit: MAX_BATCH }, options)) ??
           engine.schedules(queue, null, options),
       );
       if (schedules.length === 0) return copies.size;

@@ -4,7 +4,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import type { JobState } from '../../../services/jobs/engine.ts';
-import { ifSupported } from '../../../services/jobs/health.ts';
 import type { Jobs } from '../../../services/jobs/jobs.ts';
 import {
   changeJobs,
@@ -142,7 +141,7 @@ async function readSchedules(
 ): Promise<Pick<QueueView, 'schedules' | 'moreSchedules'>> {
   const schedules = (await queue.schedules({ limit: MAX_PER_QUEUE, signal })).map(toScheduleView);
   if (schedules.length < MAX_PER_QUEUE) return { schedules, moreSchedules: 0 };
-  const counted = await ifSupported(engine.listSchedules?.(queue.name, { after: null, limit: 0 }, { signal }));
+  const counted = await engine.listSchedules?.(queue.name, { after: null, limit: 0 }, { signal });
   const count = counted?.count ?? (await queue.schedules({ signal })).length;
   return { schedules, moreSchedules: count - schedules.length };
 }

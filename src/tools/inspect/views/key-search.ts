@@ -4,7 +4,6 @@
  */
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import { MAX_BATCH, type JobPage, type JobState, type StoredJob } from '../../../services/jobs/engine.ts';
-import { ifSupported } from '../../../services/jobs/health.ts';
 import type { Jobs } from '../../../services/jobs/jobs.ts';
 import { browseJobs } from '../../../services/jobs/operate.ts';
 import { MAX_MATCHES, PAGE_SIZE, type ViewRequest } from './view.ts';
@@ -56,7 +55,7 @@ export class KeySearch {
   async #readIndex(queue: string): Promise<KeyIndex> {
     const { signal, isLate } = this.#request;
     const range = { key: this.#key, after: null, limit: PAGE_SIZE };
-    return isLate() ? 'unread' : ifSupported(this.#jobs.engine.listKey?.(queue, range, { signal }));
+    return isLate() ? 'unread' : this.#jobs.engine.listKey?.(queue, range, { signal });
   }
 
   async #searchUnfinished(queue: string, unstarted: KeyIndex): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Cases for engines with the capabilities `roundTrips` and `keepsRunAt`, which promise that actions are reversible: after
- * a cancel and a retry, for example, jobs keep their original order and due times.
+ * Cases which check that actions are reversible: after a cancel and a retry, for example, jobs keep their original order
+ * and due times. All but the last need the capability `roundTrips`.
  */
 import type { JobEngine } from '../../../services/jobs/engine.ts';
 import { assertEqual, skipUnless, described, type ConformanceCase } from './case.ts';
@@ -24,8 +24,7 @@ export function roundTripCases(test: JobTest): ConformanceCase[] {
 
 /** A worker returns its prefetched jobs in any order, and they must not fall behind jobs that were added since. */
 function returnedJobsCase(test: JobTest): ConformanceCase {
-  return test('keeps the position of a returned job, if it has keepsRunAt', async (f) => {
-    skipUnless(f.engine.caps.keepsRunAt === true, 'keepsRunAt');
+  return test('keeps the position of a returned job', async (f) => {
     const children = { group: 'returned', jobs: f.jobs('child') };
     await f.add('plain', { id: 'keyed', key: 'k' }, { id: 'parent', children });
     const claimed = await f.claimOnly(['plain', 'keyed', 'child']);

@@ -1,3 +1,4 @@
+import { stringifyStored } from '../../../../base/codec/stored-json.ts';
 import { MalformedError, QuorateError } from '../../../../base/core/errors.ts';
 import { isCount } from '../../../../base/core/parsing.ts';
 import { byteLength } from '../../../../base/core/utf8.ts';
@@ -33,7 +34,7 @@ export interface TaskRecord {
   readonly worker?: string | undefined;
   readonly checkpoint?: unknown;
   readonly result?: unknown;
-  /** Why the last attempt failed. */
+  /** Why the last attempt failed. For a task that is done: why its result was not kept. */
   readonly error?: string | undefined;
   /**
    * Set on a subtask (a part of a split task): the parent's `id` and `run`, and this part's index. Compatibility: older
@@ -65,7 +66,7 @@ const RESERVED_BYTES = 128;
  * @throws QuorateError with code `too-large`
  */
 export function checkTaskSize({ engine, caps }: CoordinationStore, record: TaskRecord): void {
-  const bytes = byteLength(JSON.stringify(record)) + RESERVED_BYTES;
+  const bytes = byteLength(stringifyStored(record)) + RESERVED_BYTES;
   if (bytes <= caps.maxValueBytes) return;
   const why = `the task ${record.id} needs ${bytes} bytes while it runs, but ${engine} allows ${caps.maxValueBytes}`;
   throw new QuorateError('too-large', `${why}; store its input elsewhere, and pass a reference`);

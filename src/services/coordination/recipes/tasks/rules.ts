@@ -3,6 +3,8 @@
  * due-time index that tells workers when to start or check a task. A task can be split into parts (subtasks), and
  * `partsOver` counts the leading parts that have finished.
  */
+import { copyAsStored } from '../json.ts';
+import { stringifyStored } from '../../../../base/codec/stored-json.ts';
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.ts';
 import { asOneCall } from '../../../../base/core/outcome.ts';
 import { reasonOf } from '../../../../base/core/reason.ts';
@@ -195,11 +197,29 @@ export class TaskRules {
     return this.#table.markFailed(failed, signal, () => this.#storeFinalState(failed, task, reminder, signal));
   }
 
+  /**
+   * Converts a handler's return value for {@link finish}. The task is done even if that value cannot be stored, so that
+   * its work is not repeated.
+   */
+  outcomeOf({ id, attempts }: TaskRecord, returned: unknown): Pick<TaskRecord, 'result' | 'error'> {
+    try {
+      return { result: copyAsStored('the result', returned, false) };
+    } catch (error) {
+      this.#policy.report(error, { id, attempt: attempts, isGivenUp: false });
+      return { error: (error as Error).message };
+    }
+  }
+
   /** Stores the result of a task. */
-  async finish(task: StoredTask, reminder: Reminder, result: unknown, signal: AbortSignal): Promise<void> {
+  async finish(
+    task: StoredTask,
+    reminder: Reminder,
+    outcome: Pick<TaskRecord, 'result' | 'error'>,
+    signal: AbortSignal,
+  ): Promise<void> {
     const due = this.#table.now() + this.#policy.keepMs;
     const { checkpoint: _, error: __, worker: ___, ...record } = task.record;
-    await this.#storeFinalState({ ...record, state: 'done', result, due }, task, reminder, signal);
+    await this.#storeFinalState({ ...record, state: 'done', ...outcome, due }, task, reminder, signal);
   }
 
   async #storeFinalState(
@@ -254,7 +274,7 @@ export class TaskRules {
     const record: TaskRecord = { ...task.record, state: 'split', worker: undefined, attempts: 0, parts, partsOver: 0 };
     const due = this.#table.now() + this.#policy.keepFailedMs;
     const largest = { ...record, state: 'waiting', due, partsOver: parts, error: undefined };
-    checkValue(this.#table.store, JSON.stringify(largest));
+    checkValue(this.#table.store, stringifyStored(largest));
     const split = await this.#table.update(task, record, signal);
     if (split !== null) await this.gather(record.id, signal);
   }

@@ -2,9 +2,10 @@
  * The storage layer of the task queue. Under the queue's prefix, `tasks/` holds the tasks, `due/` an index by due time,
  * `workers/` the live workers, and `late/` and `failed/` the markers of overdue and failed tasks.
  */
+import { stringifyStored } from '../../../../base/codec/stored-json.ts';
 import { wallForDueTimes } from '../../../../base/clock/due-time.ts';
 import { isQuorateError } from '../../../../base/core/errors.ts';
-import type { Report } from '../../../../base/core/report.ts';
+import type { LogOptions, Report } from '../../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
 import { asOneCall, type TrackWrite } from '../../../../base/core/outcome.ts';
 import { nullOnError } from '../../../../io/client/errors.ts';
@@ -14,7 +15,6 @@ import { countKeys } from '../../create-store.ts';
 import type { Entry } from '../../entry.ts';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.ts';
 import { retryCall } from '../../waits.ts';
-import type { JsonOwner } from '../json.ts';
 import { checkTaskSize, parseRecord, type TaskRecord } from './record.ts';
 import { PositionAllocator } from './positions.ts';
 
@@ -60,7 +60,7 @@ type PutTask = (guard?: Guard) => Promise<bigint>;
 export class TaskTable {
   readonly store: CoordinationStore;
   /** Names the queue in warnings, and sets where they are logged. */
-  readonly owner: JsonOwner;
+  readonly owner: LogOptions;
   readonly #report: Report;
   readonly #prefix: string;
   readonly #wallTime: () => number;
@@ -68,7 +68,7 @@ export class TaskTable {
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, report: Report, log = logOf(store)) {
     this.store = store;
-    this.owner = { what: `the tasks ${name}`, log };
+    this.owner = { log };
     this.#report = report;
     this.#wallTime = wallForDueTimes(store.clock);
     this.#prefix = `tasks/${checkName(name)}/`;
@@ -149,7 +149,7 @@ export class TaskTable {
    */
   async schedule(record: TaskRecord, ifRevision: bigint, signal: AbortSignal): Promise<StoredTask | null> {
     const { caps } = this.store;
-    checkValue(this.store, JSON.stringify({ ...record, error: undefined })); // check before writing the reminder
+    checkValue(this.store, stringifyStored({ ...record, error: undefined })); // check before writing the reminder
     const putReminder = (): Promise<Guard> => this.#putReminder(this.reminderOf(record), record.rank, signal);
     const scheduled = await this.#write(record, ifRevision, signal, async (put) => {
       while (caps.guards) {
@@ -202,7 +202,7 @@ export class TaskTable {
     let record = initial;
     const put: PutTask = async (guard) => {
       try {
-        return await this.store.put(key, JSON.stringify(record), { ifRevision, signal, ...(guard && { guard }) });
+        return await this.store.put(key, stringifyStored(record), { ifRevision, signal, ...(guard && { guard }) });
       } catch (error) {
         if (!isQuorateError(error, 'too-large') || record.error === undefined) throw error;
         record = { ...record, error: record.error.slice(0, record.error.length / 2) || undefined };
@@ -221,7 +221,7 @@ export class TaskTable {
         }
       }
       if (!mayBeWritten) return null;
-      const text = JSON.stringify(record);
+      const text = stringifyStored(record);
       const entry = await this.store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
       return entry?.text === text ? { record, revision: entry.revision } : null;
     };

@@ -1,3 +1,4 @@
+import { parseStored, stringifyStored } from '../../../../base/codec/stored-json.ts';
 import { QuorateError } from '../../../../base/core/errors.ts';
 import { asInterruption, asRefusal, throwIfInterrupted } from '../../../../base/core/interruption.ts';
 import { checkList, checkNumber } from '../../../../base/core/options.ts';
@@ -10,7 +11,7 @@ import type { Guard } from '../../store.ts';
 import { retryCall } from '../../waits.ts';
 import type { Fenced } from '../fence.ts';
 import { tokenIssuerOf } from '../grant.ts';
-import { toJson } from '../json.ts';
+import { copyAsStored } from '../json.ts';
 import type { TaskRecord } from './record.ts';
 import { partId, type TaskRules } from './rules.ts';
 import type { StoredTask, TaskTable } from './table.ts';
@@ -98,7 +99,7 @@ export class RunningTask implements Task {
     this.#storedTask = claimed;
     this.token = claimed.revision;
     // The handler gets copies, because it may change them, and the record is written back.
-    const { input, checkpoint } = JSON.parse(JSON.stringify(claimed.record)) as TaskRecord;
+    const { input, checkpoint } = parseStored(stringifyStored(claimed.record)) as TaskRecord;
     this.#input = input;
     this.lastCheckpoint = checkpoint;
     const controller = new AbortController();
@@ -136,7 +137,7 @@ export class RunningTask implements Task {
 
   async checkpoint(value: unknown): Promise<void> {
     // Copy the value now, because the handler may change it before the write starts.
-    const checkpoint: unknown = JSON.parse(toJson('checkpoint', value, this.#table.owner, { isTyped: false }));
+    const checkpoint = copyAsStored('checkpoint', value, false);
     const writing = this.#lastWrite.then(() => this.#write(checkpoint));
     this.#lastWrite = writing.catch(() => {});
     await writing;
@@ -149,7 +150,7 @@ export class RunningTask implements Task {
     const record = { ...this.#storedTask.record, checkpoint };
     const written = await this.#table.update(this.#storedTask, record, session.signal, guard);
     this.#storedTask = written ?? this.#throwLost();
-    this.lastCheckpoint = JSON.parse(JSON.stringify(checkpoint));
+    this.lastCheckpoint = parseStored(stringifyStored(checkpoint));
     this.#lossController.signal.throwIfAborted();
   }
 
@@ -176,7 +177,7 @@ export class RunningTask implements Task {
 
   async split(partInputs: Iterable<unknown>): Promise<void> {
     const inputs = checkList('inputs', partInputs, 'inputs of parts').map((input, part): unknown =>
-      JSON.parse(toJson(`inputs[${part}]`, input, this.#table.owner)),
+      copyAsStored(`inputs[${part}]`, input),
     );
     checkNumber('inputs.length', inputs.length, { min: 0, max: MAX_PARTS });
     if (this.#storedTask.record.parts !== undefined) {
@@ -238,7 +239,8 @@ export class RunningTask implements Task {
       const read = (): Promise<(StoredTask | null)[]> => this.#rules.readParts(record, results.length, end, signal);
       for (const stored of await retryCall(this.#table.store, signal, read)) {
         const part = stored?.record;
-        if (part?.state === 'done') results.push({ status: 'fulfilled', value: part.result as never });
+        if (part?.state === 'done' && part.error === undefined)
+          results.push({ status: 'fulfilled', value: part.result as never });
         else results.push({ status: 'rejected', reason: this.#partError(results.length, part?.error) });
       }
     }
@@ -246,6 +248,6 @@ export class RunningTask implements Task {
   }
 
   #partError(part: number, why = 'it was removed'): QuorateError {
-    return new QuorateError('task-failed', `the task ${partId(this.id, part)} was given up: ${why}`);
+    return new QuorateError('task-failed', `the task ${partId(this.id, part)} has no result: ${why}`);
   }
 }

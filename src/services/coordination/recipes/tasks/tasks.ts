@@ -1,3 +1,4 @@
+import type { UnlessMethods } from '../../../../base/codec/stored-json.ts';
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
 import { checkHandler } from '../../../../base/core/callback-results.ts';
@@ -10,7 +11,7 @@ import { randomOf, createStoreReporter } from '../../background.ts';
 import { requireFencing } from '../../checks.ts';
 import type { CoordinationStore, ListOptions } from '../../store.ts';
 import { retryCall, signalOf } from '../../waits.ts';
-import { toJson } from '../json.ts';
+import { copyAsStored } from '../json.ts';
 import type { TaskRecord, TaskState } from './record.ts';
 import { TaskQuota } from './quota.ts';
 import { TaskRules, type TaskFailure } from './rules.ts';
@@ -97,7 +98,7 @@ export interface TaskStatus {
   readonly attempts: number;
   readonly checkpoint: unknown;
   readonly result: unknown;
-  /** Why the last attempt failed. */
+  /** Why the last attempt failed. For a task that is done: why its result was not kept. */
   readonly error: string | undefined;
 }
 
@@ -180,7 +181,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     );
     if (typeof id !== 'string' || id === '') throw new InvalidOptionError('id', id, 'a non-empty string');
     const due = Math.ceil(checkNumber('runAt', Number(runAt), { min: 0, max: 1e15, integer: false }));
-    const copy: unknown = JSON.parse(toJson('input', input, this.#table.owner));
+    const copy = copyAsStored('input', input);
     const signal = checkSignal(options.signal) ?? new AbortController().signal;
     const record = { id, state: 'waiting', due, input: copy, attempts: 0 } as const;
     const writeSettled = Promise.withResolvers<void>();
@@ -205,7 +206,8 @@ export class Tasks<Input = unknown, Result = unknown> {
    * @throws InvalidOptionError; ClosedError when the store is closed
    */
   async work(
-    handler: (task: Task<Input, Result>) => Result | void | Promise<Result | void>,
+    handler: ((task: Task<Input, Result>) => Result | void | Promise<Result | void>) &
+      UnlessMethods<Result, 'a result is stored as JSON: declare it as plain data and dates'>,
     options: WorkOptions = {},
   ): Promise<void> {
     const { concurrency = 1, timeoutMs = Infinity, signal } = checkOptions('options', options);

@@ -19,7 +19,6 @@ import { addWork, DRAIN_MS } from '../../../../base/waiting/work.ts';
 import { reportUnlessOutage } from '../../background.ts';
 import { holdersOf } from '../../drain.ts';
 import { backgroundRetryOptions, retryCall, retryWhenLost } from '../../waits.ts';
-import { toJson } from '../json.ts';
 import { ReminderBuffer } from './reminder-buffer.ts';
 import type { TaskRules } from './rules.ts';
 import type { Reminder, StoredTask, TaskTable } from './table.ts';
@@ -297,12 +296,10 @@ export class TaskWorker {
     try {
       const returned = (await this.#runHandler(task)) ?? null;
       handlerSucceeded = true;
-      const result: unknown = JSON.parse(
-        toJson('the result', returned, table.owner, { isTyped: true, isResult: true }),
-      );
+      const outcome = rules.outcomeOf(claimed.record, returned);
       const stored = await task.flushCheckpoints();
       if (task.parts !== null) await rules.split(stored, task.parts, workerEnded);
-      else await rules.finish(stored, await postponedReminder, result, workerEnded);
+      else await rules.finish(stored, await postponedReminder, outcome, workerEnded);
     } catch (error) {
       if (handlerSucceeded && (isTemporary(error) || task.signal.aborted)) reportUnlessOutage(report)(error);
       else if (!stop.aborted && !isQuorateError(task.signal.reason, 'closed'))

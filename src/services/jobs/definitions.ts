@@ -1,3 +1,4 @@
+import { evictOldest } from '../../base/collections/evict.ts';
 import { warn, type LogOptions } from '../../base/core/report.ts';
 import type { QueueOptions, QueueRules } from './rules.ts';
 
@@ -12,23 +13,25 @@ const WORKER_OPTIONS = [
   'keep',
 ] as const;
 
-const MAX_QUEUES = 1000;
+const MAX_QUEUES = 10_000;
 
 const stringify = (value: unknown): string => (value === Infinity ? 'Infinity' : JSON.stringify(value));
 
 interface QueueUsage {
   /** The last value that a call of `Jobs.queue` gave for each option, as JSON. */
   readonly lastValues: Map<(typeof WORKER_OPTIONS)[number], string>;
+  /** The rules of the last call that gave such an option. */
+  definition?: QueueRules;
   /** The options of the queue's most recently started worker. */
   worker?: QueueRules;
   hasWarned?: boolean;
 }
 
 /**
- * Detects a queue that is defined twice with different options. A worker uses only the options of its own `Queue`
- * object, so this warns, once per queue, that the other options are ignored.
+ * The queues that this process has defined. A `Queue` without options for workers follows the last definition of its
+ * name. One with such options uses only its own, which hot reloading needs, so a disagreement causes one warning.
  */
-export class OptionConflicts {
+export class QueueDefinitions {
   readonly #reporting: LogOptions;
   readonly #queues = new Map<string, QueueUsage>();
 
@@ -36,11 +39,15 @@ export class OptionConflicts {
     this.#reporting = reporting;
   }
 
-  recordQueue(rules: QueueRules, options: QueueOptions): void {
-    const usage = this.#usageOf(rules.name);
-    for (const name of WORKER_OPTIONS)
-      if (options[name] !== undefined) usage.lastValues.set(name, stringify(rules[name]));
+  /** Records a call of `Jobs.queue`, and returns a function that gives the current rules of its `Queue`. */
+  define(own: QueueRules, options: QueueOptions): () => QueueRules {
+    const given = WORKER_OPTIONS.filter((name) => options[name] !== undefined);
+    if (given.length === 0) return this.#follow(own, options.maxJobs !== undefined);
+    const usage = this.#usageOf(own.name);
+    usage.definition = own;
+    for (const name of given) usage.lastValues.set(name, stringify(own[name]));
     this.#compare(usage);
+    return () => own;
   }
 
   recordWorker(rules: QueueRules): void {
@@ -49,9 +56,21 @@ export class OptionConflicts {
     this.#compare(usage);
   }
 
+  /** The schema is not shared, since it determines the types of its `Queue`. */
+  #follow(own: QueueRules, hasMaxJobs: boolean): () => QueueRules {
+    let [followed, rules] = [own, own];
+    return () => {
+      const definition = this.#queues.get(own.name)?.definition ?? followed;
+      if (definition !== followed)
+        rules = { ...definition, input: own.input, ...(hasMaxJobs && { maxJobs: own.maxJobs }) };
+      followed = definition;
+      return rules;
+    };
+  }
+
   #usageOf(queue: string): QueueUsage {
-    const usage = this.#queues.get(queue) ?? { lastValues: new Map() };
-    if (this.#queues.size < MAX_QUEUES) this.#queues.set(queue, usage);
+    const usage = this.#queues.getOrInsertComputed(queue, () => ({ lastValues: new Map() }));
+    evictOldest(this.#queues, MAX_QUEUES);
     return usage;
   }
 
