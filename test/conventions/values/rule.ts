@@ -94,6 +94,10 @@ function isIntact(column: string, actual: unknown): boolean {
   return isDeepStrictEqual(actual, { part: Uint8Array.of(104, 105) });
 }
 
+/** The columns that the result of a handler may lose its type in. The type of `work` rejects a declared one. */
+const HAVE_METHODS = ['class instance', 'object with toJSON', 'URL'];
+const RESULT_EXCEPTIONS = { 'Jobs: a result': HAVE_METHODS, 'Tasks: a result': HAVE_METHODS };
+
 let tripCount = 0;
 
 /** Returns what went wrong with one value, if anything. */
@@ -139,7 +143,8 @@ async function takeTrip(row: Trips[string], column: string, fixture: RowFixture,
 }
 
 /** Defines a test for each row. `except` lists the columns that a row's documentation excludes, by title. */
-export function testTrips(rows: Trips, except: Readonly<Record<string, readonly string[]>> = {}): void {
+export function testTrips(rows: Trips, excluded: Readonly<Record<string, readonly string[]>> = {}): void {
+  const except: typeof excluded = { ...RESULT_EXCEPTIONS, ...excluded };
   it.each(Object.entries(rows))('%s returns each value unchanged, refuses it or warns', async (title, row) => {
     const [fixture, warnings, problems] = [createFixture(), catchWarnings(), [] as string[]];
     for (const column of Object.keys(PARTS).filter((name) => except[title]?.includes(name) !== true)) {

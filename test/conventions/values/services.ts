@@ -1,4 +1,5 @@
 // Rows for the services that store values in an engine. The quick and the system tests pass different engines.
+import { QuorateError } from '../../../src/entries/core.ts';
 import { expect, it } from 'vitest';
 import { memoryStore, Settings, Tasks, type CoordinationStore, type Task } from '../../../src/entries/coordination.ts';
 import { openSchedule, type Jobs } from '../../../src/entries/jobs.ts';
@@ -112,6 +113,8 @@ export const taskTrips = (open: Open<CoordinationStore>): Trips => ({
     const tasks = new Tasks<Value, Value>(await open(trip), trip.name, { maxAttempts: 1 });
     await tasks.add('a', { part: 0 });
     await runTask(tasks, async () => trip.result());
+    const { error } = (await tasks.get('a'))!;
+    if (error !== undefined) throw new QuorateError('not-encodable', error);
     await trip.read(async () => (await tasks.get('a'))!.result);
   },
   async 'Settings: the initial value, read before the first write and after a rollback'(trip) {

@@ -103,11 +103,17 @@ describe('ScriptClient', () => {
     expect(script).not.toHaveBeenCalled();
   });
 
-  it('lists each server setting that risks data loss', async () => {
-    expect(await open().client.findDataLossRisks('jobs')).toEqual([
-      expect.stringContaining('allkeys-lfu'),
-      expect.stringContaining('appendonly no'),
-    ]);
+  it('reports a server without an append-only file', async () => {
+    expect(await open().client.findDataLossRisks('jobs')).toEqual([expect.stringContaining('appendonly no')]);
+  });
+
+  it('refuses writes until the server has no eviction policy', async () => {
+    const { client, clients } = open();
+    await client.findDataLossRisks('jobs');
+    const write = () => client.unlessEvicting('jobs', undefined, async () => 'written');
+    await expect(write()).rejects.toMatchObject({ code: 'wrong-server' });
+    vi.spyOn(clients[0]!, 'info').mockResolvedValue('maxmemory:9\nmaxmemory_policy:noeviction' as never);
+    expect(await write()).toBe('written');
   });
 
   it('notifies active listeners of messages, disconnects and reconnects', async () => {

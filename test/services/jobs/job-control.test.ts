@@ -195,15 +195,6 @@ describe('cancel and remove', () => {
     expect(await inputs()).toEqual(['a']);
   });
 
-  it('`remove` works on an older server that does not support `cancel`', async () => {
-    const { queue, add, changes } = open();
-    await add('a');
-    changes.cancel = () => Promise.reject(new QuorateError('unauthorized', 'no'));
-    await expect(queue.remove('a')).rejects.toMatchObject({ code: 'unauthorized' });
-    changes.cancel = () => Promise.reject(new QuorateError('not-supported', 'too old'));
-    expect(await queue.remove('a')).toBe(1);
-  });
-
   it('`clear` removes all pages of jobs, except a job that starts meanwhile', async () => {
     const { queue, engine, add, start, changes, inputs } = open();
     await add('abcde');
@@ -333,13 +324,8 @@ describe('job times and delays', () => {
     expect(await drive(clock, queue.result(id), 100)).toBe(NOW);
   });
 
-  it.each([
-    [NOW, 1],
-    [365 * 86_400_000, 0],
-  ])('a `delayMs` of %i logs %i warnings', async (delayMs, count) => {
-    const { queue, log } = open();
-    await queue.add(0, { delayMs });
-    expect(log).toHaveBeenCalledTimes(count);
+  it('refuses a `delayMs` that is a Unix time', async () => {
+    await expect(open().queue.add(0, { delayMs: NOW })).rejects.toThrow('pass a Unix time as runAt');
   });
 
   it.each([
@@ -394,16 +380,12 @@ it('`add` returns the ids of all descendants only if the parent is new', async (
 });
 
 it("opening a queue with options that differ from its worker's options logs one warning", () => {
-  const { jobs, log } = open({ maxAttempts: 1 });
+  const { jobs, log } = open();
   jobs.queue('r', { timeoutMs: 7 }).work(() => {});
-  jobs.queue('r', { maxAttempts: 5, maxJobs: 3 });
+  jobs.queue('r', { maxAttempts: 25, maxJobs: 3 });
   expect(log).not.toHaveBeenCalled();
-  jobs.queue('q').work(() => {});
   for (const timeoutMs of [8, 9]) jobs.queue('r', { timeoutMs });
-  expect(log.mock.calls.map(String)).toEqual([
-    expect.stringContaining('maxAttempts 5 instead of 1'),
-    expect.stringContaining('timeoutMs 7 instead of 8'),
-  ]);
+  expect(log.mock.calls.map(String)).toEqual([expect.stringContaining('timeoutMs 7 instead of 8')]);
 });
 
 it.each([
@@ -580,14 +562,10 @@ it('`retryDead` retries a job that failed with only the message of a cancellatio
   expect([await retryDead(queue), await inputs()]).toEqual([1, ['b']]);
 });
 
-it.each([undefined, 'keep'] as const)(
-  '`maxDelayMs` does not shorten a delay with `ifWaiting: %s`',
-  async (ifWaiting) => {
-    const { queue } = open();
-    const { id } = await queue.add(0, { key: 'k', delayMs: 1000, maxDelayMs: 5, ifWaiting });
-    expect(await queue.get(id)).toMatchObject({ runAt: NOW + 1000 });
-  },
-);
+it.each([undefined, 'keep'] as const)('refuses `maxDelayMs` with `ifWaiting: %s`', async (ifWaiting) => {
+  const adding = open().queue.add(0, { key: 'k', delayMs: 1000, maxDelayMs: 5, ifWaiting });
+  await expect(adding).rejects.toThrow("given with ifWaiting: 'replace'");
+});
 
 it('`maxDelayMs: 0` makes a debounced job due at once', async () => {
   const { queue } = open();

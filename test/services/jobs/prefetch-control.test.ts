@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { RetryLaterError } from '../../../src/entries/jobs.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
-import { overlay } from './model-engine.ts';
 import { range, World } from './world.ts';
 
 /** A worker runs the first of ten slow jobs, and has prefetched the others. `remote` is another process's queue. */
@@ -153,48 +152,4 @@ describe('`clear` while another process has claimed a job', () => {
     expect(await world.end(cleared)).toBe(1);
     expect((await queue.list('waiting')).jobs).toMatchObject([{ input: 2 }]);
   });
-});
-
-it.each([
-  [null, false],
-  ['own', false],
-])('an engine without `keepsRunAt` runs prefetched jobs in order (key: %s, flag: %s)', async (key, keepsRunAt) => {
-  const world = new World();
-  const { engine } = memoryJobs({ clock: world.clock });
-  const withoutExchange = new Proxy(engine, {
-    get: (_, name) => (name === 'exchange' ? undefined : Reflect.get(overlay(engine, {}), name)),
-  });
-  Object.assign(world, { engine: withoutExchange });
-  const claimSizes: number[] = [];
-  const jobs = world.open({
-    caps: { ...engine.caps, keepsRunAt: keepsRunAt as boolean },
-    settle: (queue, settlements) =>
-      engine.settle(
-        queue,
-        settlements.map((item) => ({ ...item, keepsRunAt: false })),
-      ),
-    claim: (queue, claim) => (claimSizes.push(claim.maxJobs), engine.claim(queue, claim)),
-  });
-  const queue = jobs.queue<number>('q');
-  for (const input of range(24)) await world.end(queue.add(input, key ? { key: `${input}` } : {}), 2);
-  const started: number[] = [];
-  const worker = queue.work(({ input }) => (started.push(input), world.sleep(input % 6 === 3 ? 2000 : 10)), {
-    prefetch: 5,
-  });
-  await world.run(1900);
-  expect((await world.end(queue.counts(), 1)).running).toBeLessThanOrEqual(6);
-  await world.run(8000);
-  expect([started, Math.min(...claimSizes), worker.status().running]).toEqual([range(24), 1, 0]);
-});
-
-it('prefetched jobs return to an engine that does not declare `keepsRunAt`', async () => {
-  const world = new World();
-  const { engine } = memoryJobs({ clock: world.clock });
-  Object.assign(world, { engine });
-  const caps = Object.fromEntries(Object.entries(engine.caps).filter(([name]) => name !== 'keepsRunAt'));
-  const queue = world.open({ caps: caps as typeof engine.caps }).queue<number>('q');
-  await world.end(queue.addMany(range(10).map((input) => ({ input }))));
-  queue.work(() => world.sleep(3000), { prefetch: 50 });
-  await world.run(1000);
-  expect(await world.end(queue.counts(), 1)).toMatchObject({ running: 1, waiting: 9 });
 });

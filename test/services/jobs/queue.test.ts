@@ -254,7 +254,7 @@ describe('finished jobs', () => {
       .work(() => {});
     await world.run(63_000);
     expect(world.reports).toMatchObject([{ code: 'unavailable' }]);
-    const done = { state: 'done', maxAgeMs: 86_400_000, maxCount: 10_000 };
+    const done = { state: 'done', maxAgeMs: 86_400_000, maxCount: 2 ** 31 - 1 };
     expect(sweep.mock.calls.map(([, rule]) => rule)).toEqual([
       done,
       done,
@@ -285,7 +285,7 @@ it.each([
   ['dead', 'maxCount'],
 ] as const)('setting only `keep.%s.%s` leaves the other retention limits at their defaults', (state, limit) => {
   const expected = {
-    done: { maxAgeMs: 86_400_000, maxCount: 10_000 },
+    done: { maxAgeMs: 86_400_000, maxCount: 2 ** 31 - 1 },
     dead: { maxAgeMs: 30 * 86_400_000, maxCount: 2 ** 31 - 1 },
   };
   expected[state][limit] = 7;

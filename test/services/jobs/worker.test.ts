@@ -533,7 +533,6 @@ describe('a job that crashes its process', () => {
         return world.sleep(2000, signal);
       };
       const jobs = world.open(changes);
-      jobs.setDefaultAttempts(25); // as an app does
       const worker = jobs.queue('q', maxAttempts ? { maxAttempts } : {}).work(handler, { concurrency: 3, ttlMs: 1000 });
       await world.run(8000, 500);
       await world.end(worker.close(), 5000);
@@ -640,7 +639,6 @@ describe('the crash count of a job', () => {
   async function lostWith(outcome: object) {
     const world = new World();
     const jobs = world.open();
-    jobs.setDefaultAttempts(25);
     const queue = jobs.queue('q', { backoffMs: 1, maxBackoffMs: 1 });
     await queue.add(1, { id: 'a' });
     await world.model.claim('q', { id: 'c', isRepeat: false, maxJobs: 1, ttlMs: 1, limits: {} });

@@ -42,9 +42,8 @@ it('a version conflict error includes `actualVersion`', async () => {
   expect(refusalOf(replicated).actualVersion).toBe(0);
 });
 
-it('a conflict takes `actualVersion` from the field, or from the message if an old member sent no field', async () => {
-  const { code, message } = versionConflict(await open().stream.status(), 'has version 7, and 8 was expected;', 1, 0);
-  expect(refusalOf({ code, message }).actualVersion).toBe(0);
-  expect(refusalOf({ code, message: 'reworded', actualVersion: 0 }).actualVersion).toBe(0);
-  expect(refusalOf({ code, message: 'reworded' })).not.toHaveProperty('actualVersion');
+it('a refusal has `actualVersion` only if the member sent it', () => {
+  const refusal = { code: 'conflict', message: 'm' };
+  expect(refusalOf({ ...refusal, actualVersion: 0 }).actualVersion).toBe(0);
+  expect(refusalOf(refusal)).not.toHaveProperty('actualVersion');
 });

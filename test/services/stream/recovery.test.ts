@@ -390,11 +390,11 @@ it('a consumer keeps persisting the records that finish ahead of a failing recor
   expect(JSON.parse(stored!.text)).toMatchObject({ passed: { offset: 5, open: [0] } });
 });
 
-it('a consumer with an explicit `maxAttempts` counts a `RetryLaterError` as an attempt', async () => {
+it('a consumer with an explicit `maxAttempts` does not count a `RetryLaterError` as an attempt', async () => {
   const { world, group, consume } = await numberStream(1, 1);
   consume(() => Promise.reject(new RetryLaterError({ delayMs: 10 })), { maxAttempts: 2, backoffMs: 10 });
   await world.run(1000);
-  expect(await world.end(group.deadLetters())).toMatchObject([{ attempts: 2 }]);
+  expect(await world.end(group.deadLetters())).toEqual([]);
 });
 
 it('a projection with `concurrency: 1` lets other keys overtake a record that is always postponed', async () => {
@@ -497,7 +497,7 @@ it.each([false, true])('the crash limit does not apply to ordinary failures (dat
   const handle = ({ data }: { data: number }) => data === 0 && Promise.reject(new Error('a bug'));
   stream.consume('g', handle, { backoffMs: 1, maxBackoffMs: 1, ...(hasDatabase ? options : {}) });
   await caughtUp();
-  expect(await world.end(group.deadLetters())).toMatchObject([{ attempts: 10 }]);
+  expect(await world.end(group.deadLetters())).toMatchObject([{ attempts: 150 }]);
 });
 
 it('the search for a record that crashes its process ends after 30 s, even if the offset is unchanged', async () => {

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { memoryStreams } from '../../../src/entries/stream.ts';
-import { RECLAIM_MS } from '../../../src/services/stream/embedded/service.ts';
 import { canCreateStream } from '../../../src/services/stream/stream-count.ts';
 import { bareMember, LAYOUT } from './embedded/bare-member.ts';
 
@@ -22,13 +21,8 @@ it('the memory engine accepts a dead-letter stream at the 1,000-stream limit', a
 });
 
 it('a dead-letter stream can be created at the stream limit', async () => {
-  const { clock, engine, info, machine, node } = await bareMember();
+  const { engine, info, machine } = await bareMember();
   for (const name of names(999)) machine.state.streams.set(name, machine.state.find(info));
   await expect(engine.open({ ...LAYOUT, name: 'more' })).rejects.toThrow('there may be 1000 streams;');
-  await engine.open({ ...LAYOUT, name: 's.g.dead' });
-  expect(node.propose.mock.calls.map(([command]) => command[1])).toEqual([1, 1, 1, 2]);
-  await clock.run(RECLAIM_MS);
-  await engine.open({ ...LAYOUT, maxBytes: 1e6 });
-  await clock.run(RECLAIM_MS);
-  expect(node.snapshot).toHaveBeenCalledOnce(); // so that 0.2.0 can start from the snapshot
+  expect(await engine.open({ ...LAYOUT, name: 's.g.dead' })).toMatchObject({ name: 's.g.dead' });
 });

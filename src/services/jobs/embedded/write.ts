@@ -247,7 +247,7 @@ export class JobWriter {
 
   /**
    * Returns the next fencing token. The counters alone could repeat a token that was issued between a backup and its
-   * restore, or by 0.2. The log index is included to stay above such tokens.
+   * restore. The log index is included to stay above such tokens. Stored format: it also exceeds the tokens of 0.2.
    */
   #nextToken({ key, token }: Row): number {
     const { index } = this.state.context;

@@ -1,4 +1,4 @@
-import { expect, it, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { memoryStore, Settings } from '../../../../src/entries/coordination.ts';
 
@@ -82,21 +82,14 @@ it('of two generated defaults, only the default that `check` leaves unchanged on
   expect((await setAndRead(z.object({ salt, delay }), {})).stored).toEqual({ salt: expect.any(Number) });
 });
 
-it('`set` refuses a value whose JSON would fail the check of every reader, and stores nothing', async () => {
-  await using store = memoryStore();
-  const schema = z.object({ until: z.date().optional() });
-  const settings = new Settings(store, 'shop', { initial: {}, check: (value) => schema.parse(value) });
-  await expect(settings.set({ until: new Date(0) })).rejects.toThrow(z.ZodError);
-  expect(await settings.get()).toMatchObject({ version: 0 });
-});
-
 it.each([
-  ['restores it', 0, z.coerce.date()],
-  ['accepts it as a string', 1, z.unknown()],
-])('`set` of a date whose check %s logs %i warning(s)', async (_, count, until) => {
-  const log = vi.fn();
-  await using store = memoryStore({ log });
-  const check = (value: unknown) => z.object({ until }).partial().parse(value);
-  await new Settings(store, 'shop', { initial: {}, check }).set({ until: new Date(0) });
-  expect(log).toHaveBeenCalledTimes(count);
+  ['restores it', z.coerce.date()],
+  ['requires it', z.date()],
+  ['accepts anything', z.unknown()],
+])('a reader gets a date from settings whose check %s', async (_, until) => {
+  await using store = memoryStore();
+  const open = () =>
+    new Settings(store, 'shop', { initial: {}, check: (value) => z.object({ until }).partial().parse(value) });
+  await open().set({ until: new Date(0) });
+  expect((await open().get()).value).toEqual({ until: new Date(0) });
 });

@@ -171,7 +171,7 @@ it.each(['before', 'after'])(
     await write('a', { state: 'split', parts: 3, partsOver: 0, due: 7000 });
     const finish = async (part: number): Promise<void> => {
       const task = (await table.read(`a/${part}`))!;
-      await rules.finish(task, table.reminderOf(task.record), null, signal);
+      await rules.finish(task, table.reminderOf(task.record), { result: null }, signal);
     };
     for (const part of [0, 1, 2]) await write(`a/${part}`, { state: 'running', parent: { id: 'a', part } });
     await finish(2);

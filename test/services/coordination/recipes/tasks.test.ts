@@ -182,17 +182,17 @@ describe('tasks', () => {
     stop.abort();
   });
 
-  it('fail when their result cannot be stored', async () => {
+  it.each([
+    ['is too large', 'x'.repeat(2_000_000), 'the value has 2000'],
+    ['has a bigint', 1n, 'bigint'],
+    ['has a Map', new Map([[1, 2]]), 'Map'],
+  ])('run once, and keep the reason, if their result %s', async (_, result, reason) => {
     const owners = new Owners();
     const tasks = open(owners.open());
-    for (const id of ['large', 'odd']) await tasks.add(id, 1);
-    work(owners.open(), ({ id }) => (id === 'odd' ? 1n : 'x'.repeat(2_000_000)), { maxAttempts: 1 });
+    await tasks.add('a', 1);
+    work(owners.open(), () => result);
     await owners.run(1000);
-    const [large, odd] = await tasks.failed();
-    expect([large?.error, odd?.error]).toEqual([
-      expect.stringMatching('the value has 2000'),
-      expect.stringMatching('the result is 1'),
-    ]);
+    expect(await tasks.get('a')).toMatchObject({ state: 'done', attempts: 1, error: expect.stringContaining(reason) });
   });
 
   it("can be removed while running, which fails the handler's next checkpoint", async () => {
@@ -346,7 +346,7 @@ describe('a task with subtasks', () => {
     await tasks.add('sum', [1, 'two', 3]);
     work(owners.open(), splitAndGather, { maxAttempts: 2, concurrency: 2 });
     await owners.run(10_000);
-    expect((await tasks.get('sum'))?.result).toEqual([1, 'the task sum/1 was given up: two is not a number', 3]);
+    expect((await tasks.get('sum'))?.result).toEqual([1, 'the task sum/1 has no result: two is not a number', 3]);
   });
 
   it('keeps early results until the last subtask is done', async () => {

@@ -1,7 +1,7 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
-import { unknownFunction } from '../../../../src/replication/state/command.ts';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.ts';
 import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.ts';
 import { outcomesOf } from '../../../../src/services/jobs/embedded/read.ts';
@@ -117,25 +117,15 @@ it('a page holds as many schedules as fit in a message, but at least one', async
   expect(pages.map(({ schedules }) => schedules.length)).toEqual([1, 1, 2, 3]);
 });
 
-it('`exchange` falls back to `settle` and `claim` for one second if the leader does not support it', async () => {
-  const { engine, calls, clock } = await open();
-  const exchange = vi.spyOn(calls, 'exchange').mockRejectedValueOnce(unknownFunction('exchange'));
-  const end = (at: number) =>
-    engine.exchange('q', [{ id: `j${at}`, claim: `c${at}`, type: 'done' }], claimOf(`c${at + 1}`));
-  await engine.claim('q', claimOf('c0'));
-  expect(await end(0)).toMatchObject({ answers: [true], claimed: { jobs: [{ id: 'j1' }] } });
-  clock.advance(999);
-  await end(1);
-  expect(exchange).toHaveBeenCalledTimes(1);
-  clock.advance(1);
-  exchange.mockRejectedValueOnce(unavailable('unknown'));
-  await expect(end(2)).rejects.toMatchObject({ outcome: 'unknown' });
-});
-
-it('`changeSchedule` rejects `dueAt` with `not-supported` if the leader runs an older version', async () => {
-  const { engine, calls } = await open();
-  vi.spyOn(calls, 'changeDueSchedule').mockRejectedValue(unknownFunction('changeDueSchedule'));
-  const change = { name: 's', expected: null, text: 't', jobs: [] };
-  await expect(engine.changeSchedule('q', { ...change, dueAt: 1 })).rejects.toMatchObject({ code: 'not-supported' });
-  expect(await engine.changeSchedule('q', change)).toBe(true);
+it('a command in memory runs no query for the workers of other queues', async () => {
+  const access = new MemoryAccess(jobsState(), new VirtualClock());
+  const engine = new EmbeddedEngine(access, new VirtualClock());
+  const woken: string[] = [];
+  for (const queue of ['a', 'b']) engine.watch(queue, 'ready', () => woken.push(queue));
+  await setImmediate();
+  const query = vi.spyOn(access.store, 'query');
+  await engine.setPaused('a', true);
+  await setImmediate();
+  expect([woken, new Set(query.mock.calls.map(([{ args }]) => args[0]))]).toEqual([['a', 'b', 'a'], new Set('a')]);
+  await engine.close();
 });

@@ -361,30 +361,30 @@ describe('schedule definitions', () => {
   });
 
   it.each([
-    [{ tz: 'America/New_York' }, 14, /^$/],
-    [{ timezone: 'Europe/Berlin' }, 8, /^$/],
-    [{ timeZone: 'Europe/Berlin' }, 8, /^$/],
-    [{ tz: 'America/New_York', zone: 'UTC' }, 9, /^$/],
-    [{ tz: '' }, 9, /^$/],
-    [{ timezone: 'local' }, 9, 'is ignored'],
-    [{ tz: 'BST' }, 9, 'is ignored'],
-    [{ zone: 'EST' }, 14, /^$/],
-    [{ zone: 'Etc/GMT+2' }, 11, /^$/],
-    [{ zone: 'CET' }, 8, /^$/],
-    [{ cron: '0 0 9 ? * 5' }, 9, /^$/],
-    [{ cron: '0 0 9 ? * FRI' }, 9, /^$/],
-    [{ cron: '0 0 9 * ? FRI' }, 9, /^$/],
-    [{ cron: '0 30 9 * ? *' }, 9.5, /^$/],
-    [{ cron: '0 15 0 * ? *' }, 0.25, /^$/],
-    [{ cron: '0 30 ? * * *' }, 0.5, /^$/],
-    [{ cron: '0 0 9 * * 5' }, 9, /^$/],
-    [{ cron: '0 9 * * ?' }, 9, /^$/],
-    [{ cron: '0 0/5 * * *' }, 5, /^$/],
-  ])('schedules the first run of %j at hour %d UTC', async (given, hour, warning) => {
+    [{ zone: 'EST' }, 14],
+    [{ zone: 'Etc/GMT+2' }, 11],
+    [{ zone: 'CET' }, 8],
+    [{ cron: '0 0 9 ? * 5' }, 9],
+    [{ cron: '0 0 9 ? * FRI' }, 9],
+    [{ cron: '0 0 9 * ? FRI' }, 9],
+    [{ cron: '0 30 9 * ? *' }, 9.5],
+    [{ cron: '0 15 0 * ? *' }, 0.25],
+    [{ cron: '0 30 ? * * *' }, 0.5],
+    [{ cron: '0 0 9 * * 5' }, 9],
+    [{ cron: '0 9 * * ?' }, 9],
+    [{ cron: '0 0/5 * * *' }, 5],
+  ])('schedules the first run of %j at hour %d UTC', async (given, hour) => {
     const { replica, info, warnings } = world();
     await replica().schedule('s', { cron: '0 9 * * *', ...given });
     expect((await info()).next).toBe(START + hour * HOUR);
-    expect(warnings.join()).toMatch(warning);
+    expect(warnings).toEqual([]);
+  });
+
+  it.each(['tz', 'timezone', 'timeZone'])('refuses `%s`, which would leave the schedule in UTC', async (key) => {
+    const defining = world()
+      .replica()
+      .schedule('s', { cron: '0 9 * * *', [key]: 'Europe/Berlin' });
+    await expect(defining).rejects.toMatchObject({ code: 'unknown-option' });
   });
 
   it('a running replica does not recreate a removed schedule, but resumes if it is redefined', async () => {

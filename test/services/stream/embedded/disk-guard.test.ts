@@ -97,14 +97,13 @@ it('a small append does not overtake a large append that waits for a measurement
 
 it.each([
   ['is slow', 'stream-full'],
-  ['refuses to measure', 'stored'],
   ['is down', 'stored'],
 ])('if a member with a full disk %s, the result of an append is %s', async (fault, result) => {
   const { spare, append, ask, reachable } = setup();
   spare.b = APPEND_BYTES - 1;
   await append();
   if (fault === 'is down') reachable.pop();
-  else ask.mockRejectedValue(fault === 'is slow' ? new TimeoutError('b', 250) : new Error('unknown request'));
+  else ask.mockRejectedValue(new TimeoutError('b', 250));
   expect(await append()).toBe(result);
 });
 

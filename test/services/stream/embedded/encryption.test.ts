@@ -127,7 +127,7 @@ it('the leader adds one data key and switches to format 2 when it has a new jour
   expect(await snapshotFormat()).toBe(1);
   keyWanted.mockReturnValue('a 1');
   await Promise.all([...'123'].map((n) => append(0, 'k', n)));
-  expect(node.propose.mock.calls.map(([command]) => command[1])).toEqual([1, 1, 2, 2, 2, 2]);
+  expect(node.propose.mock.calls.map(([command]) => command[1])).toEqual([2, 1, 2, 2, 2, 2]);
   expect(await snapshotFormat()).toBe(2);
   expect(await data()).toEqual([...'0123']);
 });

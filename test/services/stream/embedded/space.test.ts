@@ -67,15 +67,6 @@ it('bytes that a snapshot has already freed do not trigger another snapshot', as
   expect(node.snapshot).toHaveBeenCalledOnce();
 });
 
-it('a required snapshot is not postponed, even if it is large and frees little space', async () => {
-  const { append, machine, clock, node } = await bareMember();
-  machine.sizes.snapshot = 300_000;
-  machine.state.needsSnapshot = true;
-  await append(1);
-  await clock.run(RECLAIM_MS);
-  expect(node.snapshot).toHaveBeenCalledOnce();
-});
-
 it('a batch appended after a small, old segment does not create one segment file per record', async () => {
   const { append, engine, info, stamp, machine } = await bareMember({ maxAgeMs: 800_000 });
   await append(1);

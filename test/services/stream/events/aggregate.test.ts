@@ -1,6 +1,5 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { Aggregate, type StreamEngine } from '../../../../src/entries/stream.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 import { unavailable, never, range } from '../../jobs/world.ts';
 import { dataIn, World } from '../world.ts';
 import { accountsIn, bankOf, type Account, type BalanceChanged } from './accounts.ts';
@@ -90,7 +89,7 @@ describe('an aggregate', () => {
       evolve: (all, event) => [...all, event],
     });
     const { state, events } = await world.end(aggregate.execute('a', null));
-    expect(state).toStrictEqual([{ at: '1970-01-01T00:00:00.000Z' }]);
+    expect(state).toStrictEqual([{ at: new Date(0) }]);
     expect(events).toStrictEqual(state);
   });
 
@@ -361,8 +360,8 @@ describe('Aggregate.erase', () => {
   });
 });
 
-it('an aggregate warns about a `Date` in an event, which `evolve` would receive as a string', async () => {
-  const [world, warnings] = [new World(), catchWarnings()];
-  await world.end(bankOf(world.open(), { decide: () => ({ by: 1, at: new Date(0) }) }).execute('a', []));
-  expect(warnings).toMatchObject([{ code: 'not-encodable' }]);
+it('an aggregate refuses a `URL` in an event, which `evolve` would receive as a string', async () => {
+  const world = new World();
+  const bank = bankOf(world.open(), { decide: () => ({ by: 1, at: new URL('https://example.com') }) });
+  await expect(world.end(bank.execute('a', []))).rejects.toMatchObject({ code: 'not-encodable' });
 });

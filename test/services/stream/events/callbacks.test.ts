@@ -1,5 +1,4 @@
-import { expect, it, onTestFinished, vi } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.ts';
+import { expect, it } from 'vitest';
 import { openShards } from '../../../../src/entries/shards.ts';
 import { Aggregate, openMemoryProjection, upcasting } from '../../../../src/entries/stream.ts';
 import { World } from '../world.ts';
@@ -35,14 +34,11 @@ it.each([generator, () => [{}, {}]])('an upcaster cannot return several events: 
 const EMPTY = { items: [] as unknown[] };
 
 it.each([
-  ['when keys share their initial state', () => ({ ...EMPTY }), [{}], 1],
-  ['only if the initial state is shared', () => ({ items: [] }), [{}, 0], 0],
-])('an aggregate warns %s', async (_, initial: () => typeof EMPTY, events, count) => {
-  resetWarnings();
-  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  onTestFinished(() => warn.mockRestore());
+  ['refuses commands once keys share their initial state', () => ({ ...EMPTY }), 'share an object'],
+  ['accepts an `evolve` that changes a state of its own', () => ({ items: [] }), 'ok'],
+])('an aggregate %s', async (_, initial: () => typeof EMPTY, expected) => {
   const evolve = (state: typeof EMPTY, event: unknown) => (state.items.push(event), state);
-  const carts = new Aggregate(open(), { initial, evolve, decide: () => events });
-  for (const key of ['a', 'b', 'c']) await carts.execute(key, null);
-  expect(warn).toHaveBeenCalledTimes(count);
+  const carts = new Aggregate(open(), { initial, evolve, decide: () => [{}] });
+  const both = carts.execute('a', null).then(() => carts.execute('b', null));
+  expect(await both.then(() => 'ok', String)).toContain(expected);
 });

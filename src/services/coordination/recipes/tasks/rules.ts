@@ -201,11 +201,13 @@ export class TaskRules {
    * Converts a handler's return value for {@link finish}. The task is done even if that value cannot be stored, so that
    * its work is not repeated.
    */
-  outcomeOf({ id, attempts }: TaskRecord, returned: unknown): Pick<TaskRecord, 'result' | 'error'> {
+  outcomeOf(record: TaskRecord, returned: unknown): Pick<TaskRecord, 'result' | 'error'> {
     try {
-      return { result: copyAsStored('the result', returned, false) };
+      const result = copyAsStored('the result', returned, false);
+      checkValue(this.#table.store, stringifyStored({ ...record, checkpoint: undefined, error: undefined, result }));
+      return { result };
     } catch (error) {
-      this.#policy.report(error, { id, attempt: attempts, isGivenUp: false });
+      this.#policy.report(error, { id: record.id, attempt: record.attempts, isGivenUp: false });
       return { error: (error as Error).message };
     }
   }
