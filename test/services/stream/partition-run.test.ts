@@ -102,6 +102,7 @@ it.each([
   const ids = new Set<string>();
   log.link.engine.caps = caps;
   Object.assign(run.source, { opened: { info: infoOf() }, originalOf: vi.fn() });
+  Object.assign(run.processor.parts.rules, { table: {} }); // saves the search for earlier letters
   Object.assign(run.processor, { deadLetter: async (id: string) => ids.add(id) });
   for (const id of 'aba')
     await run.deadLetter({ ...recordOf(id), data: id, offset: 3, time: 0, version: null }, {} as never);

@@ -390,6 +390,26 @@ it('a consumer keeps persisting the records that finish ahead of a failing recor
   expect(JSON.parse(stored!.text)).toMatchObject({ passed: { offset: 5, open: [0] } });
 });
 
+it('a record whose dead letter was written before a crash gets no second one, however late the next owner comes', async () => {
+  const { world, group, consume, caughtUp } = await numberStream(1, 1);
+  const fail = () => Promise.reject(new Error('a bug'));
+  const join: GroupEngine['join'] = (stream, name, member, options) =>
+    world.engine.groups.join(
+      stream,
+      name,
+      { ...member, run: (held) => member.run({ ...held, commit: async () => {} }) },
+      options,
+    );
+  const first = consume(fail, { maxAttempts: 1 }, { groups: overlay(world.engine.groups, { join }) });
+  await world.run(1000);
+  await world.end(first.close());
+  await world.run(300_000);
+  consume(fail, { maxAttempts: 1 });
+  await caughtUp();
+  expect(world.reports).toHaveLength(2);
+  expect(await world.end(group.deadLetters())).toHaveLength(1);
+});
+
 it('a consumer with an explicit `maxAttempts` does not count a `RetryLaterError` as an attempt', async () => {
   const { world, group, consume } = await numberStream(1, 1);
   consume(() => Promise.reject(new RetryLaterError({ delayMs: 10 })), { maxAttempts: 2, backoffMs: 10 });

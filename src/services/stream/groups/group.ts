@@ -397,18 +397,19 @@ export async function readDeadRange(
   return { from, until: end, count: countBetween(engine, info, 0, from, end) };
 }
 
-/** Whether one of a group's outstanding dead letters has this id. */
-export async function hasDeadLetter(
+/** The ids of a group's outstanding dead letters that pass a filter. */
+export async function findLetterIds(
   dead: Log,
   group: string,
-  letterId: string,
+  filter: (letterId: string) => boolean,
   callerSignal: AbortSignal,
-): Promise<boolean> {
+): Promise<ReadonlySet<string>> {
+  const ids = new Set<string>();
   const range = (await findDeadRange(dead, group, callerSignal)) ?? { from: 0, until: 0 };
   for (let { from } = range; from < range.until;) {
     const page = await dead.call(callerSignal, (info, signal) => dead.read(info, 0, from, signal));
-    if (page.records.some(({ id }) => id === letterId)) return true;
+    for (const { id } of page.records) if (filter(id)) ids.add(id);
     from = page.next > from ? page.next : range.until;
   }
-  return false;
+  return ids;
 }

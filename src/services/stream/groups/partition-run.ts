@@ -12,7 +12,7 @@ import { fingerprintOf, type Fingerprint, type TruncationCheck } from '../trunca
 import { CrashDetector } from './crash-detector.ts';
 import type { DeadLetterCause, OriginalRecord } from './dead-letters.ts';
 import { FailureTracker } from './failure-tracker.ts';
-import { hasDeadLetter } from './group.ts';
+import { findLetterIds } from './group.ts';
 import type { RecordProcessor } from './record-processor.ts';
 import { OffsetCommitter } from './offset-committer.ts';
 
@@ -64,6 +64,8 @@ export class PartitionRun {
   progressAt: number;
   /** The offset of the record that an earlier owner had begun to dead-letter. Only known with a database. */
   interruptedOffset: number | undefined;
+  /** The ids of the dead letters that earlier owners wrote for records which they did not commit. */
+  #earlierLetters: Promise<ReadonlySet<string>> | undefined;
   readonly #report: Report;
   readonly #reportEngine: Report;
   readonly #releasing = new AbortController();
@@ -285,13 +287,25 @@ export class PartitionRun {
     // includes the record's checksum (`print`), so that the new record's letter is not dropped as a duplicate. An SQL
     // engine does not need this, since it loses the record and its dead letter together.
     const fingerprintSuffix = reusesOffsets === true && !transactions ? `:${fingerprintOf(record).print}` : '';
-    const letterId = `${this.source.opened.info.id}:${partition}.${record.offset}:${seek?.id ?? ''}${fingerprintSuffix}`;
-    const { dead, group } = this.processor.parts;
+    const prefix = `${this.source.opened.info.id}:${partition}.`;
+    const letterId = `${prefix}${record.offset}:${seek?.id ?? ''}${fingerprintSuffix}`;
     // An earlier owner may already have written this dead letter. Look for it, because the engine's deduplication
-    // window may have expired, and a replay would then handle the record twice.
-    if (record.offset === this.interruptedOffset && (await hasDeadLetter(dead.log, group, letterId, this.signal)))
-      return;
+    // window may have expired, and a replay would then handle the record twice. A database knows when that can be.
+    const mayExist = this.processor.parts.rules.table === undefined || record.offset === this.interruptedOffset;
+    if (mayExist && (await (this.#earlierLetters ??= this.#findEarlierLetters(prefix))).has(letterId)) return;
     await this.processor.deadLetter(letterId, this.originalOf(record), cause, this.signal);
+  }
+
+  async #findEarlierLetters(prefix: string): Promise<ReadonlySet<string>> {
+    const { dead, group } = this.processor.parts;
+    const isAhead = (id: string): boolean => id.startsWith(prefix) && parseInt(id.slice(prefix.length)) >= this.offset!;
+    try {
+      return await findLetterIds(dead.log, group, isAhead, this.signal);
+    } catch (error) {
+      if (isQuorateError(error, 'unauthorized')) return new Set(); // a consumer may be allowed only to write letters
+      this.#earlierLetters = undefined;
+      throw error;
+    }
   }
 
   /**

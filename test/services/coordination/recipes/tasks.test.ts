@@ -415,7 +415,8 @@ describe('a queue of tasks', () => {
   it('rejects non-JSON input and invalid options', async () => {
     const owners = new Owners();
     const tasks = open(owners.open());
-    await expect(tasks.add('a', 1n)).rejects.toMatchObject({ code: 'invalid-option', option: 'input' });
+    await expect(tasks.add('a', 1n)).rejects.toMatchObject({ code: 'not-encodable' });
+    await expect(tasks.add('a', undefined)).rejects.toMatchObject({ option: 'input' });
     await expect(tasks.add('', 1)).rejects.toMatchObject({ option: 'id' });
     await expect(tasks.add('a', 1, { runAt: new Date(NaN) })).rejects.toMatchObject({ option: 'runAt' });
     await expect(tasks.work(() => 1, { concurrency: 0 })).rejects.toMatchObject({ option: 'concurrency' });
