@@ -9,6 +9,9 @@ import type { SchemaResult, StandardSchema } from '../core/standard-schema.ts';
 import { dateAt } from '../core/system.ts';
 import { mapInstances } from './value-types.ts';
 
+/** The compiler that the linter and TypeDoc use does not know `rawJSON`. */
+type JsonWithRaw = JSON & { rawJSON(text: string): unknown };
+
 /** The end of a stored date. */
 const DATE_END = '\\u005a"';
 const STORED_DATE = /^"[+-]?\d+-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}\\u005a"$/;
@@ -23,7 +26,7 @@ export function stringifyStored(value: unknown, text = JSON.stringify(value)): s
   return JSON.stringify(value, function (this: Readonly<Record<string, unknown>>, key, part: unknown) {
     const original = this[key];
     if (typeof part !== 'string' || typeof original !== 'object' || !isDate(original)) return part;
-    return JSON.rawJSON(`"${dateAt(Number(original)).toISOString().slice(0, -1)}${DATE_END}`);
+    return (JSON as JsonWithRaw).rawJSON(`"${dateAt(Number(original)).toISOString().slice(0, -1)}${DATE_END}`);
   });
 }
 
@@ -58,11 +61,10 @@ export async function validateStored(schema: StandardSchema, value: unknown): Pr
  * Refuses a value that would come back with another type, such as a `URL` or an instance with methods.
  *
  * @param value - a value that has been encoded, and is therefore not circular
- * @param isTyped - `false` if the reader gets `unknown`, or a schema restores the value. Lost data is still refused
  * @throws QuorateError with code `not-encodable`
  */
-export function checkStorable(what: string, value: unknown, isTyped = true): void {
-  const change = findJsonChange(value, isTyped, true);
+export function checkStorable(what: string, value: unknown): void {
+  const change = findJsonChange(value, true, true);
   if (change === undefined) return;
   const where = change.path === '' ? '' : ` (at ${change.path.replace(/^\./, '')})`;
   throw new QuorateError('not-encodable', `${what} has ${change.problem}${where}; convert it to plain data`);

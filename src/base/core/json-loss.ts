@@ -57,7 +57,7 @@ function describeChange(label: string, { problem, path }: Change): string {
 /**
  * Finds the first part that JSON changes. The value must not be circular. See {@link JsonTarget.isTyped}.
  *
- * @param keepsDates - whether the reader restores a valid `Date`
+ * @param keepsDates - whether the reader restores a `Date`
  */
 export function findJsonChange(value: unknown, isTyped: boolean, keepsDates = false): Change | undefined {
   if (typeof value === 'number')
@@ -69,7 +69,7 @@ export function findJsonChange(value: unknown, isTyped: boolean, keepsDates = fa
   const fields = value as Readonly<Record<string, unknown>>;
   const hasToJson = typeof fields['toJSON'] === 'function';
   if (hasToJson || Object.getPrototypeOf(value) !== Object.prototype) {
-    if (keepsDates && isDate(value)) return Number.isNaN(Number(value)) ? changeOf('an invalid Date') : undefined;
+    if (keepsDates && isDate(value)) return undefined;
     const problem = (hasToJson ? undefined : lossOf(value)) ?? (isTyped ? conversionOf(value, hasToJson) : undefined);
     if (problem !== undefined) return changeOf(problem);
     if (hasToJson || ArrayBuffer.isView(value)) return undefined;

@@ -66,12 +66,15 @@ export function withoutUnknownFields(parse: (output: unknown) => unknown, output
  * since a schema may reorder them.
  */
 function pickerOf(models: readonly unknown[]): (value: unknown) => unknown {
-  const [lists, records] = [models.filter(Array.isArray), models.filter(isRecord)];
+  const [lists, records] = [models.filter(isList), models.filter(isRecord)];
   const pickItem = lists.length > 0 ? pickerOf(lists.flat()) : undefined;
-  const entries = Map.groupBy(records.flatMap(Object.entries), ([key]) => key);
+  const entries = Map.groupBy(
+    records.flatMap((record) => Object.entries(record)),
+    ([key]) => key,
+  );
   const fields = [...entries].map(([key, found]) => [key, pickerOf(found.map(([, field]) => field))] as const);
   return (value) => {
-    if (Array.isArray(value)) return pickItem ? value.map(pickItem) : value;
+    if (isList(value)) return pickItem ? value.map(pickItem) : value;
     if (typeof value !== 'object' || value === null || records.length === 0) return value;
     if (isDate(value) || isBytes(value)) return value;
     const kept = fields.filter(([key]) => key in value);
@@ -133,7 +136,9 @@ function isEqual(a: unknown, b: unknown): boolean {
   return keys.length === Object.keys(b).length && keys.every((key) => key in b && isEqual(a[key], b[key]));
 }
 
-function isRecord(value: unknown): value is object {
+const isList = (value: unknown): value is readonly unknown[] => Array.isArray(value);
+
+function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return isContainer(value) && !Array.isArray(value);
 }
 

@@ -49,7 +49,6 @@ it.each([z.date(), z.iso.datetime()])('the issues of a schema name the invalid f
 
 it.each([
   ['a URL', new URL('https://example.com')],
-  ['an invalid Date', new Date(NaN)],
   ['a function', () => {}],
 ])('refuses %s, and names its path', (problem, part) => {
   expect(() => checkStorable('the input', { at, list: [part] })).toThrow(new RegExp(`${problem}.*at list\\[0\\]`));

@@ -1,8 +1,8 @@
 /** JSON helpers for the values that recipes, such as settings and the registry, keep in a store. */
-import { parseStored } from '../../../base/codec/stored-json.ts';
+import { checkStorable, parseStored, stringifyStored } from '../../../base/codec/stored-json.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { encode } from '../../engine-client/strings.ts';
+import { toJsonText } from '../../../traffic/rpc/json.ts';
 
 /**
  * Returns a copy of a value, as readers get it from the store.
@@ -12,7 +12,9 @@ import { encode } from '../../engine-client/strings.ts';
  */
 export function copyAsStored(name: string, value: unknown, isTyped = true): unknown {
   if (value === undefined) throw new InvalidOptionError(name, value, 'a value that JSON can hold, such as null');
-  return parseStored(encode(name, value, Infinity, isTyped));
+  const text = stringifyStored(value, toJsonText(value));
+  if (isTyped) checkStorable(name, value);
+  return parseStored(text);
 }
 
 /** Parses a stored JSON object. Returns `null` for anything else. */

@@ -12,7 +12,7 @@ import type { AskOptions } from '../../../replication/sessions/leader-route.ts';
 import type { ClientSettings, WithPayloadLimit } from '../../../replication/state/client.ts';
 import type { CoordinationStore } from '../../coordination/store.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
-import * as Engine from '../engine.ts';
+import type * as Engine from '../engine.ts';
 import { refusalOf } from '../errors.ts';
 import { customIdDigest } from '../given-ids.ts';
 import { storeGroups } from '../groups/store-groups.ts';

@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises';
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
@@ -6,6 +5,7 @@ import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.ts
 import { MemoryAccess } from '../../../../src/services/jobs/embedded/memory.ts';
 import { outcomesOf } from '../../../../src/services/jobs/embedded/read.ts';
 import { jobsState } from '../../../../src/services/jobs/embedded/state.ts';
+import { nextTurn } from '../../../support/next-turn.ts';
 import { unavailable } from '../world.ts';
 import { claimOf, newJobs } from './job-builders.ts';
 
@@ -122,10 +122,10 @@ it('a command in memory runs no query for the workers of other queues', async ()
   const engine = new EmbeddedEngine(access, new VirtualClock());
   const woken: string[] = [];
   for (const queue of ['a', 'b']) engine.watch(queue, 'ready', () => woken.push(queue));
-  await setImmediate();
+  await nextTurn();
   const query = vi.spyOn(access.store, 'query');
   await engine.setPaused('a', true);
-  await setImmediate();
+  await nextTurn();
   expect([woken, new Set(query.mock.calls.map(([{ args }]) => args[0]))]).toEqual([['a', 'b', 'a'], new Set('a')]);
   await engine.close();
 });
