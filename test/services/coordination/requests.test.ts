@@ -9,15 +9,22 @@ const failure = (code: string): Error =>
   new TypeError('fetch failed', { cause: Object.assign(new Error(code), { code }) });
 
 describe.each([
-  ['etcd', connectEtcd, () => Response.json({ header: { revision: '5' }, succeeded: true })],
-  ['Consul', connectConsul, () => new Response('[]', { headers: { 'x-consul-index': '5' } })],
+  ['etcd', connectEtcd, () => Response.json({ header: { revision: '5' }, succeeded: true, responses: [{}] })],
+  [
+    'Consul',
+    connectConsul,
+    (url: string) =>
+      Response.json(url.endsWith('/txn') ? { Results: [{ KV: { ModifyIndex: 5 } }] } : [], {
+        headers: { 'x-consul-index': '5' },
+      }),
+  ],
 ])('when the first %s server fails', (_, connect, answer) => {
   async function open(code: string) {
     const hosts: string[] = [];
     let isDown = false;
     const fetch: Fetch = async (url) => {
       if (isDown && hosts.push(new URL(url).host) === 1) throw failure(code);
-      return answer();
+      return answer(url);
     };
     const store = await connect({ endpoints: ['a.invalid', 'b.invalid'], fetch });
     isDown = true;
@@ -68,7 +75,9 @@ it('an etcd client logs in once per expired token, and fails on a wrong password
     const isLogin = url.endsWith('authenticate');
     if (isLogin) logins++;
     const isKnown = isLogin ? isRight : new Headers(headers).get('authorization') === `t${valid}`;
-    return Response.json(isKnown ? { header: {}, token: `t${valid}` } : { code: 16, message: 'invalid auth token' });
+    return Response.json(
+      isKnown ? { header: { revision: '1' }, token: `t${valid}` } : { code: 16, message: 'invalid auth token' },
+    );
   };
   const store = await connectEtcd({ endpoints: 'a.invalid', username: 'ann', password: 'swordfish', fetch });
   for (valid = 2; valid <= 3; valid++) await Promise.all([store.get('a'), store.get('b')]);

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { withAnySignal } from '../../../base/waiting/index.ts';
 import { EngineCalls } from '../../../io/client/engine-calls.ts';
@@ -6,6 +6,7 @@ import { Endpoints } from '../requests/endpoints.ts';
 import { networkError, readAnswerText } from '../requests/fetch.ts';
 import type { HttpSettings } from '../requests/settings.ts';
 import { errorFromMessage, errorFromStatus, wrongServerError } from './errors.ts';
+import { KeyCodec } from './keys.ts';
 import { RequestLimiter } from './request-limiter.ts';
 
 /** The settings of a store on Consul. */
@@ -13,11 +14,8 @@ export interface ConsulSettings extends HttpSettings {
   /** The ACL token, or `''` for none. */
   readonly token: string;
   readonly minTtlMs: number;
-  /**
-   * Whether special characters in the prefix are escaped, as they are in keys. If `undefined`, `chooseKeys` picks the
-   * form on which the ACL token has more permissions.
-   */
-  readonly encodePrefix: boolean | undefined;
+  /** Whether special characters in the prefix are escaped, as they are in keys. */
+  readonly encodePrefix: boolean;
   /**
    * Receives warnings about missing token permissions. Unlike the inherited `report` callback, it filters nothing out.
    */
@@ -76,7 +74,6 @@ export class ConsulClient {
   readonly #blockingCalls: EngineCalls;
   readonly #requestLimiter = new RequestLimiter(16);
   readonly #deletionLimiter = new RequestLimiter(8);
-  #hasWarnedOfHiddenKeys = false;
 
   constructor(options: ConsulSettings) {
     const { endpoints, callTimeoutMs, clock } = options;
@@ -107,15 +104,19 @@ export class ConsulClient {
     operations: readonly object[],
     { signal, kind = 'write' }: Pick<ConsulRequest<never>, 'signal' | 'kind'> = {},
   ): Promise<ConsulTxnResult> {
-    const decode = (answer: unknown): ConsulTxnResult => {
+    const decode = (answer: unknown, { status }: Response): ConsulTxnResult => {
       const { Results, Errors } = answer as TxnResponse;
-      return { pairs: (Results ?? []).flatMap(({ KV }) => KV ?? []), failure: Errors?.[0] };
+      const result = { pairs: (Results ?? []).flatMap(({ KV }) => KV ?? []), failure: Errors?.[0] };
+      // Each write has a result, but a read may find nothing.
+      const isSuccess = status === 200 && (kind === 'read' ? Results !== undefined : Results!.length > 0);
+      if (!isSuccess && typeof result.failure?.What !== 'string') throw new TypeError('not a transaction result');
+      return result;
     };
     const path = kind === 'read' ? 'txn?consistent' : 'txn';
     const result = await this.request({ path, body: operations, kind, signal, accept: 409, decode });
     // Strip the key from the message first: its name could match an error pattern.
     const error = errorFromMessage(result.failure?.What.replace(/key "[^"]*"/, 'the key') ?? '');
-    if (error !== null) throw error;
+    if (error !== null) throw this.#explainPrefix(error);
     return result;
   }
 
@@ -130,10 +131,11 @@ export class ConsulClient {
       const url = `${endpoint}/v1/${path}`;
       try {
         const response = await fetch(url, { method, headers, signal, ...(body && { body: JSON.stringify(body) }) });
-        if (/^(kv|txn)/.test(path)) this.#warnOfHiddenKeys(response);
-        return decodeResponse(request, await readAnswerText(response), response, url);
+        const text = await readAnswerText(response);
+        if (isRepeatable && /^(kv|txn)/.test(path)) refuseHiddenKeys(response, url);
+        return decodeResponse(request, text, response, url);
       } catch (error) {
-        throw networkError('Consul', url, error, signal);
+        throw networkError('Consul', url, path.startsWith('kv') ? this.#explainPrefix(error) : error, signal);
       }
     };
     return calls.run(request.signal, (signal) => {
@@ -145,12 +147,13 @@ export class ConsulClient {
     });
   }
 
-  /** Warns once if ACLs filtered keys out of a response. Newer Consul versions send this header, but 1.7 does not. */
-  #warnOfHiddenKeys({ headers }: Response): void {
-    if (this.#hasWarnedOfHiddenKeys || headers.get('x-consul-results-filtered-by-acls') !== 'true') return;
-    this.#hasWarnedOfHiddenKeys = true;
-    const problem = 'Consul leaves out keys that the token may not read, so listings, watches and locks miss them';
-    this.#options.warn(new QuorateError('unauthorized', `${problem}; deny nothing below the prefix`));
+  /** Adds the stored prefix to a permission error, if a policy for the given prefix would not match it. */
+  #explainPrefix(error: unknown): unknown {
+    const { prefix, encodePrefix } = this.#options;
+    const { storedPrefix } = new KeyCodec(prefix, encodePrefix);
+    if (storedPrefix === prefix || !isQuorateError(error, 'unauthorized')) return error;
+    const remedy = `if the policy is for ${prefix}, pass encodePrefix: false in all processes`;
+    return new QuorateError('unauthorized', `${error.message}. The keys are under ${storedPrefix}; ${remedy}`);
   }
 
   /** Rejects in-flight and future calls. */
@@ -159,6 +162,13 @@ export class ConsulClient {
     this.#blockingCalls.close();
     this.#options.closeConnections();
   }
+}
+
+/** Throws if ACLs filtered keys out of a read. Newer Consul versions send this header, but 1.7 does not. */
+function refuseHiddenKeys({ headers }: Response, url: string): void {
+  if (headers.get('x-consul-results-filtered-by-acls') !== 'true') return;
+  const problem = `${url} leaves out keys that the token may not read, so listings, watches and locks would miss them`;
+  throw new QuorateError('unauthorized', `${problem}; deny nothing below the prefix`);
 }
 
 function decodeResponse<Result>(

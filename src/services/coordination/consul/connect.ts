@@ -21,8 +21,7 @@ export interface ConsulOptions extends ServerStoreOptions {
    * Whether the prefix is encoded like keys, so that `shop.example/` becomes `shop.2eexample/`. With `false` it is
    * stored unchanged, so that an ACL policy for the prefix matches. All processes of a store must use the same value.
    *
-   * @defaultValue `true`. If the ACL token has more permissions on the unencoded prefix, the store uses that prefix
-   * instead and reports a warning.
+   * @defaultValue `true`
    */
   readonly encodePrefix?: boolean;
   /**
@@ -55,7 +54,7 @@ export interface ConsulOptions extends ServerStoreOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  */
 export async function connectConsul(options: ConsulOptions = {}): Promise<CoordinationStore> {
-  const { token = '', encodePrefix } = checkOptions('options', options);
+  const { token = '', encodePrefix = true } = checkOptions('options', options);
   checkOptionKeys(
     'connectConsul',
     options,
@@ -64,7 +63,7 @@ export async function connectConsul(options: ConsulOptions = {}): Promise<Coordi
   if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'a string with an ACL token');
   if (/[^ -~]/.test(token.trim())) throw new InvalidOptionError('token', 'not printable ASCII', 'one line of ASCII');
   const settings = checkHttpOptions(options, '127.0.0.1:8500');
-  if (encodePrefix !== undefined && !checkBoolean('encodePrefix', encodePrefix) && !isLiteral(settings.prefix))
+  if (!checkBoolean('encodePrefix', encodePrefix) && !isLiteral(settings.prefix))
     throw new InvalidOptionError(
       'prefix',
       settings.prefix,
@@ -73,7 +72,7 @@ export async function connectConsul(options: ConsulOptions = {}): Promise<Coordi
   const minTtlMs = checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 });
   const outline = { name: 'Consul', caps: CAPS, clock: settings.clock, minTtlMs, methods: ConsulEngine.prototype };
   return openAndStartStore(outline, options, async () => {
-    const engine = await ConsulEngine.open({
+    const engine = new ConsulEngine({
       ...settings,
       token,
       encodePrefix,

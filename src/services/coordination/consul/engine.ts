@@ -11,7 +11,6 @@ import { conflictError, notHeldError } from '../errors.ts';
 import { RollbackDetector } from '../rollback-detector.ts';
 import { DEFAULT_CAPS, type Guard, type Listing, type StoreCapabilities } from '../store.ts';
 import { ConsulClient, type ConsulSettings } from './client.ts';
-import { chooseKeys } from './choose-keys.ts';
 import { KeyCodec } from './keys.ts';
 import { ConsulReader } from './reader.ts';
 import { ConsulSessions } from './sessions.ts';
@@ -52,7 +51,9 @@ export class ConsulEngine implements StoreEngine {
   readonly #sessions: ConsulSessions;
   readonly #rollbackDetector: RollbackDetector;
 
-  private constructor(client: ConsulClient, keys: KeyCodec, settings: ConsulSettings) {
+  constructor(settings: ConsulSettings) {
+    const client = new ConsulClient(settings);
+    const keys = new KeyCodec(settings.prefix, settings.encodePrefix);
     this.clock = settings.clock;
     this.minTtlMs = settings.minTtlMs;
     this.#client = client;
@@ -61,20 +62,6 @@ export class ConsulEngine implements StoreEngine {
     this.#changeWaiter = new ChangeWaiter(this.#reader, settings.clock);
     this.#sessions = new ConsulSessions(client, settings);
     this.#rollbackDetector = new RollbackDetector(this.name, settings.report);
-  }
-
-  /** Creates the engine. Contacts Consul only if it must choose between the encoded and the literal prefix. */
-  static async open(settings: ConsulSettings): Promise<ConsulEngine> {
-    const { prefix, encodePrefix, warn } = settings;
-    const client = new ConsulClient(settings);
-    try {
-      const keys =
-        encodePrefix === undefined ? await chooseKeys(client, prefix, warn) : new KeyCodec(prefix, encodePrefix);
-      return new ConsulEngine(client, keys, settings);
-    } catch (error) {
-      client.close();
-      throw error;
-    }
   }
 
   get caps(): StoreCapabilities {

@@ -57,15 +57,16 @@ export class ConsulSessions {
         // Consul's lock delay is not needed, because lock holders detect expiry with their own clocks.
         body: { Node: node, TTL: `${Math.ceil(ttlMs)}ms`, LockDelay: '0s', Behavior: 'delete', Checks: [] },
         signal,
-        decode: (answer) => encodeURIComponent((answer as { readonly ID: string }).ID),
+        decode: (answer) => sessionIdOf(answer),
       });
     const id =
       (await nullOnError('unauthorized', this.#createOnNode(create, signal))) ?? (await this.#createOnAgent(create));
     this.cluster = (await nullOnError('unauthorized', this.#readCluster(signal))) ?? undefined;
     const renew = (renewSignal: AbortSignal): Promise<boolean> => {
       const decode = (answer: unknown, { status }: Response): boolean => {
-        // An empty 200 from a proxy must not count as a renewal: the session would expire unnoticed.
-        if (status === 200 && answer === null) throw new TypeError('the response is empty');
+        // A proxy's own answer must not count as a renewal: the session would expire unnoticed.
+        if (status === 200 && sessionIdOf((answer as readonly unknown[])[0]) !== id)
+          throw new TypeError('another session');
         return status === 200;
       };
       return client.request({
@@ -109,6 +110,13 @@ export class ConsulSessions {
     const decode = (answer: unknown): string | undefined => (answer as CatalogNode | null)?.Node?.Meta?.[CLUSTER_FIELD];
     return this.#client.request({ path: `catalog/node/${NODE}?consistent`, signal, decode });
   }
+}
+
+/** Returns the id of a session in a response, escaped for a URL. Throws if there is none. */
+function sessionIdOf(session: unknown): string {
+  const { ID } = session as { readonly ID: unknown };
+  if (typeof ID !== 'string') throw new TypeError('not a session');
+  return encodeURIComponent(ID);
 }
 
 const UNIT_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };

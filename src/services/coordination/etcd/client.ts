@@ -91,6 +91,7 @@ export class EtcdClient {
     const decode = (answer: Answer): Result => {
       if (path.startsWith('kv/')) {
         const { header } = answer as { readonly header: Header }; // headers from other paths may be stale
+        if ((header.revision ?? header.cluster_id) === undefined) throw new TypeError('not a header of etcd');
         checkRevision(BigInt(header.revision ?? 0));
         this.cluster = header.cluster_id;
       }

@@ -125,7 +125,12 @@ export class EtcdEngine implements StoreEngine {
       addCheck(guard.key, guard.token);
       failure.push({ request_range: { key: this.#keys.encode(guard.key) } });
     }
-    return this.#client.write({ path: 'kv/txn', body: { compare, success, failure }, signal, decode });
+    const decodeResult = (answer: TxnAnswer): Result => {
+      // Both branches have operations, so an answer without results is not from etcd.
+      if (answer.responses?.[0] === undefined) throw new TypeError('not a transaction result');
+      return decode(answer);
+    };
+    return this.#client.write({ path: 'kv/txn', body: { compare, success, failure }, signal, decode: decodeResult });
   }
 
   #conditionError(key: string, { ifRevision, guard }: WriteConditions, { responses = [] }: TxnAnswer): QuorateError {

@@ -3,6 +3,7 @@ import type { PubAck, StoredMsg, StreamConfig, StreamInfo } from '@nats-io/jetst
 import type { MsgHdrs, ServerInfo } from '@nats-io/transport-node';
 import { compactBytes } from '../../../base/core/bytes.ts';
 import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
+import { isCount } from '../../../base/core/parsing.ts';
 import type { JetStream, NatsLink } from './connection.ts';
 import { hadNoResponders, isJetStreamError, wasAlreadyDeleted } from './errors.ts';
 import { retryWhileInFlight } from './in-flight.ts';
@@ -104,10 +105,7 @@ export class Bucket {
     throw new QuorateError('not-supported', message);
   }
 
-  /**
-   * Creates the bucket's stream. Compatibility: do not change this configuration. Earlier releases of this library
-   * always try to create the stream with it, and fail if the existing stream differs.
-   */
+  /** Creates the bucket's stream. */
   #create(signal: AbortSignal): Promise<StreamInfo> {
     return this.#link.run(signal, 'failed', ({ manager }) =>
       manager.streams.add({
@@ -187,7 +185,9 @@ export class Bucket {
     try {
       const attempt = (): Promise<PubAck> => this.#run(signal, 'unknown', publish);
       const { seq, duplicate } = await retryWhileInFlight(this.#link.clock, signal, attempt);
-      return duplicate ? null : seq;
+      if (isCount(seq)) return duplicate ? null : seq;
+      const problem = `a subscriber of ${this.subjectOf(key)} has answered a write in place of JetStream`;
+      throw new QuorateError('wrong-server', `NATS: ${problem}; stop it from replying`, { outcome: 'unknown' });
     } catch (error) {
       if (isJetStreamError(error, 'conflict')) return null;
       throw error;

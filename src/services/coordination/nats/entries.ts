@@ -90,7 +90,6 @@ export class NatsEntries {
       ...options,
       bucket: this.#bucket,
       revivesReplaced: () => revivesReplaced(link.server),
-      hasRoom: () => this.#quota.hasRoomForTombstones,
       readState: (signal) => this.state(signal),
       write: (signal, key, expected, headers) => this.#write(signal, decodeKey(key), '', expected, headers),
     });
@@ -243,7 +242,7 @@ export class NatsEntries {
     try {
       return await this.#tombstones.write(signal, message, session !== '');
     } catch (error) {
-      if (!isQuorateError(error, 'store-full')) throw error;
+      if (!isQuorateError(error, 'store-full') || this.#tombstones.mustKeep(key, session !== '')) throw error;
       const { config } = await this.state(signal);
       const isSafe = config.max_msgs_per_subject === 1 && !(config.deny_delete && config.deny_purge);
       if (!isSafe) throw error;

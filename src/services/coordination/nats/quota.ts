@@ -7,9 +7,6 @@ import type { BucketState } from './bucket.ts';
  */
 const USABLE_FRACTION = 0.9;
 
-/** The fraction of a bucket up to which tombstones may stay. They take space that deleting keys cannot free. */
-const TOMBSTONE_FRACTION = 0.1;
-
 /** An upper bound on a message's size beyond its key and value. */
 const OVERHEAD_BYTES = 256;
 
@@ -21,19 +18,10 @@ export class BucketQuota {
   /** Whether the bucket had a limit when it was last seen. */
   #isLimited = false;
   #bytesInFlight = 0;
-  #hasRoomForTombstones = true;
-
-  /** Whether the bucket was far from its limits when it was last seen. Writes do not track `max_msgs`. */
-  get hasRoomForTombstones(): boolean {
-    return this.#hasRoomForTombstones;
-  }
 
   /** Records whether the bucket has a limit. */
   observe(state: BucketState): BucketState {
-    const { max_bytes: maxBytes, max_msgs: maxMessages } = state.config;
-    this.#isLimited = maxBytes > 0;
-    const isFilling = this.#isLimited && state.bytes >= TOMBSTONE_FRACTION * maxBytes;
-    this.#hasRoomForTombstones = !isFilling && maxMessages <= 0;
+    this.#isLimited = state.config.max_bytes > 0;
     return state;
   }
 
@@ -53,7 +41,7 @@ export class BucketQuota {
       const { config, bytes: used } = await readState();
       if (config.max_bytes <= 0 || used + needed <= USABLE_FRACTION * config.max_bytes) return await write();
       const problem = `the stream ${config.name} uses ${used} of ${config.max_bytes} bytes, and a tenth must stay free`;
-      throw new QuorateError('store-full', `NATS: ${problem}; delete keys, or raise its max_bytes`);
+      throw new QuorateError('store-full', `NATS: ${problem}; raise its max_bytes, or delete large values`);
     } finally {
       this.#bytesInFlight -= bytes + OVERHEAD_BYTES;
     }

@@ -5,13 +5,12 @@
  * their files again, and the newest message of each key that was not removed explicitly becomes current. So removing a
  * tombstone lets the deleted value come back. On these servers, a tombstone is therefore:
  *
- * - kept, if the key is an ordinary one and there is room. Only this is safe in every case.
+ * - kept, if the key is an ordinary one. Only this is safe in every case.
  * - replaced by a spare tombstone, if keys of its kind come and go all the time. The spare is then removed, so a crash
  *   brings back the first tombstone instead of the value. That holds unless the value is in an earlier file, which
  *   outlives the file of the tombstone.
  */
 import type { MsgHdrs } from '@nats-io/transport-node';
-import { evictOldest } from '../../../base/collections/evict.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
 import type { Bucket, BucketState, Message } from './bucket.ts';
 import { decodeKey } from './keys.ts';
@@ -22,8 +21,6 @@ export interface TombstonesOptions {
   readonly headers: () => MsgHdrs;
   /** Whether a crash of the server brings replaced messages back. */
   readonly revivesReplaced: () => boolean;
-  /** Whether the bucket's limits leave room for tombstones that stay. */
-  readonly hasRoom: () => boolean;
   readonly readState: (signal: AbortSignal) => Promise<BucketState>;
   /** Writes an empty message after the sequence `expected`. Resolves with its sequence, or `null` after a conflict. */
   readonly write: (signal: AbortSignal, key: string, expected: number, headers: MsgHdrs) => Promise<number | null>;
@@ -37,15 +34,6 @@ export const OPERATION_HEADER = 'KV-Operation';
 
 /** The header that marks a tombstone as `kept` or `spare`. */
 const ROLE_HEADER = 'Quorate-Tombstone';
-
-/**
- * How many tombstones a process keeps under one first key segment. A listing removes those that it finds beyond this
- * number, since each of them costs it a read.
- */
-export const MAX_KEPT = 10_000;
-
-/** For how many first key segments the kept tombstones are counted. */
-const MAX_SEGMENTS = 1000;
 
 /** How many tombstones are removed at once. Later listings find the others. */
 const MAX_REMOVALS = 1000;
@@ -67,8 +55,6 @@ export class Tombstones {
   readonly #options: TombstonesOptions;
   /** The sequences of the tombstones that are being removed. */
   readonly #removing = new Set<number>();
-  /** How many tombstones this process has kept, by first key segment. */
-  readonly #keptCounts = new Map<string, number>();
 
   constructor(options: TombstonesOptions) {
     this.#options = options;
@@ -77,20 +63,16 @@ export class Tombstones {
   /** Writes a tombstone over a value. Resolves with its sequence, or `null` if the key was written again. */
   async write(signal: AbortSignal, value: Omit<Tombstone, 'headers'>, hasSession: boolean): Promise<number | null> {
     const { key } = value;
-    const isKept = !hasSession && this.#reserve(decodeKey(key));
+    const isKept = this.mustKeep(decodeKey(key), hasSession);
     const headers = this.#createHeaders(isKept ? 'kept' : undefined);
     const sequence = await this.#options.write(signal, key, value.sequence, headers);
     if (sequence !== null && !isKept) this.#removeLater({ key, sequence, headers });
     return sequence;
   }
 
-  /** Decides whether a key's tombstone is kept, and counts it if so. */
-  #reserve(key: string): boolean {
-    if (!this.#options.revivesReplaced() || !this.#options.hasRoom() || SHORT_LIVED_KEY.test(key)) return false;
-    const segment = key.slice(0, key.indexOf('/') + 1);
-    const count = (this.#keptCounts.get(segment) ?? 0) + 1;
-    evictOldest(this.#keptCounts.set(segment, count), MAX_SEGMENTS);
-    return count <= MAX_KEPT;
+  /** Whether a deleted key needs a tombstone that stays. */
+  mustKeep(key: string, hasSession: boolean): boolean {
+    return !hasSession && this.#options.revivesReplaced() && !SHORT_LIVED_KEY.test(key);
   }
 
   /**
@@ -99,10 +81,9 @@ export class Tombstones {
    * @param last - a recent sequence of the bucket
    */
   sweeper(last: number): (tombstone: Tombstone) => void {
-    let keptCount = 0;
     return (tombstone) => {
       const isKept = tombstone.headers?.get(ROLE_HEADER) === 'kept';
-      if (isKept ? ++keptCount > MAX_KEPT : tombstone.sequence < last - STALE_AGE) this.#removeLater(tombstone);
+      if (!isKept && tombstone.sequence < last - STALE_AGE) this.#removeLater(tombstone);
     };
   }
 

@@ -11,10 +11,7 @@ import { unavailableError } from '../../../io/client/errors.ts';
 /** A function that sends HTTP requests: the platform's `fetch`, or a compatible function. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
-/**
- * Whether this code runs in a browser, where CORS restricts the request headers. Compatibility: do not add further
- * runtime detection.
- */
+/** Whether this code runs in a browser, where CORS restricts the request headers. */
 export function isInBrowser(): boolean {
   return 'origin' in globalThis;
 }

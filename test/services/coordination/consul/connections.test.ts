@@ -38,12 +38,14 @@ describe('a store on Consul', () => {
   async function open() {
     const seen = { blocking: 0, polls: 0 };
     const fetch: Fetch = async (url, { body, signal }) => {
-      if (url.includes('txn?consistent')) return (seen.polls++, Response.json({}));
+      if (url.includes('txn?consistent')) return (seen.polls++, Response.json({ Results: null }));
       if (url.includes('&index=')) seen.blocking++;
       if (url.includes('&index=') || (typeof body === 'string' && body.includes('"set"')))
         return new Promise((_, reject) => signal!.addEventListener('abort', () => reject(signal!.reason)));
       const pairs = [{ Key: 'a', Value: null, ModifyIndex: 5 }];
-      return Response.json(url.includes('/kv/') ? pairs : { ID: 'id' }, { headers: { 'x-consul-index': '5' } });
+      return Response.json(url.includes('/kv/') ? pairs : { ID: 'id', Results: [{ KV: pairs[0] }] }, {
+        headers: { 'x-consul-index': '5' },
+      });
     };
     const time = new VirtualTime();
     return { seen, time, store: await connectConsul({ fetch, clock: time.clock }) };

@@ -68,8 +68,8 @@ it.each([
   [{}, 'a.2eb/c.2ed'],
   [{ encodePrefix: true }, 'a.2eb/c.2ed'],
   [{ encodePrefix: false }, 'a.b/c.2ed'],
-])('with full permissions and options %j, a key is stored as %s', async (options, Key) => {
-  const { store, operations } = await open({}, { prefix: 'a.b/', ...options });
+])('with the options %j, a key is stored as %s', async (options, Key) => {
+  const { store, operations } = await open({ Results: [{ KV: { ModifyIndex: 1 } }] }, { prefix: 'a.b/', ...options });
   await store.put('c.d', '');
   expect(operations.at(-1)).toMatchObject({ Key });
 });

@@ -142,22 +142,19 @@ describe.runIf(isInstalled('consul'))('Consul', { timeout: hasClusters ? 1_800_0
   });
 
   it.each([
-    ['all keys', minimalPolicy(''), 'a.example/', 'a.2eexample/x.2ey', 0],
-    ['the unencoded prefix', minimalPolicy('b.example/'), 'b.example/', 'b.example/x.2ey', 1],
-    [
-      'the prefix (and reading all keys)',
-      `${minimalPolicy('c d/')} key_prefix "" { policy = "read" }`,
-      'c d/',
-      'c d/x.2ey',
-      1,
-    ],
-  ])('chooses a writable prefix encoding with a token for %s', async (_, rules, prefix, stored, warnings) => {
-    const onError = vi.fn();
-    await using store = await withRules(rules, { prefix, onError });
+    ['all keys', '', 'a.example/', {}, 'a.2eexample/x.2ey'],
+    ['the unencoded prefix', 'b.example/', 'b.example/', { encodePrefix: false }, 'b.example/x.2ey'],
+  ])('stores keys with a token for %s', async (_, allowed, prefix, options, stored) => {
+    await using store = await withRules(minimalPolicy(allowed), { prefix, ...options });
     await store.put('x.y', '');
     expect(await strict.ask(`kv/${stored}?keys`)).toEqual([stored]);
     expect((await store.list('')).entries.map(({ key }) => key)).toEqual(['x.y']);
-    expect(onError).toHaveBeenCalledTimes(warnings);
+  });
+
+  it('asks for `encodePrefix: false` if the token covers only the unencoded prefix', async () => {
+    await expect(withRules(minimalPolicy('c.example/'), { prefix: 'c.example/' })).rejects.toThrow(
+      'encodePrefix: false',
+    );
   });
 
   it('runs a command under a lock, with TLS and a token in --store', async () => {

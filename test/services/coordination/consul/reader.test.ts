@@ -1,7 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/base/core/errors.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
-import { chooseKeys } from '../../../../src/services/coordination/consul/choose-keys.ts';
 import { KeyCodec } from '../../../../src/services/coordination/consul/keys.ts';
 import { ConsulReader } from '../../../../src/services/coordination/consul/reader.ts';
 import { MAX_BLOCKING, ChangeWaiter } from '../../../../src/services/coordination/consul/waits.ts';
@@ -26,20 +24,6 @@ it('a failed read rejects instead of returning an empty result', async () => {
   const client = { transact: async () => ({ pairs: [], failure: { What: 'no leader' } }) };
   await expect(new ConsulReader(client as never, new KeyCodec('', true)).readPrefixes(['a'])).rejects.toMatchObject({
     code: 'unavailable',
-  });
-});
-
-it.each([
-  ['a.2eb/', 'a.2eb/'],
-  ['a.b/', 'a.b/'],
-  ['a', 'a.2eb/'],
-  ['other/', 'a.2eb/'],
-])('with a token that can read only %s, `chooseKeys` maps the prefix `a.b/` to %s', async (readable, stored) => {
-  const refuse = () => Promise.reject(new QuorateError('unauthorized', 'denied'));
-  const ask = async ({ path, decode }: { path: string; decode: () => number }) =>
-    path.startsWith(`kv/${readable}`) ? decode() : refuse();
-  expect(await chooseKeys({ transact: refuse, request: ask } as never, 'a.b/', () => {})).toMatchObject({
-    storedPrefix: stored,
   });
 });
 

@@ -11,7 +11,8 @@ async function open(...refusals: (readonly [status: number, text: string])[]) {
     if (url.includes('/kv/')) return new Response('', { status: 404, headers: { 'x-consul-index': '5' } });
     const [status, text] = (url.includes('/session/') && refusals.shift()) || [];
     if (status !== undefined) return new Response(text, { status });
-    return Response.json({ ID: 's', Results: [], Node: { Meta: { 'quorate-cluster': 'c1' } } });
+    if (url.includes('/renew/')) return Response.json([{ ID: 's' }]);
+    return Response.json({ ID: 's', Results: [{ Node: {} }], Node: { Meta: { 'quorate-cluster': 'c1' } } });
   };
   const onError = vi.fn();
   const store = await connectConsul({ endpoints: 'a.invalid', fetch, clock: time.clock, onError });

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { connectConsul, type ConsulOptions } from '../../../../src/entries/coordination/consul.ts';
+import { VirtualTime } from '../../../support/virtual-time.ts';
 
 /** Returns the error from `connectConsul` when the server responds with `status` and `body`. */
 async function connectError(status: number, body: string, options: ConsulOptions = {}): Promise<unknown> {
@@ -62,17 +63,51 @@ it('`list` fails instead of returning no keys when the token loses read permissi
   await expect(store.list('a/', { limit: 1 })).rejects.toMatchObject({ code: 'unauthorized' });
 });
 
-it('a Consul store reports `unauthorized` once when listings are filtered by ACLs', async () => {
+it('a listing that ACLs have filtered rejects with `unauthorized`', async () => {
   const headers = new Headers({ 'x-consul-index': '1' });
-  const errors: unknown[] = [];
-  const fetch = async (): Promise<Response> => new Response('', { status: 404, headers });
-  await using store = await connectConsul({ fetch, onError: (error) => void errors.push(error) });
-  await store.list('a/');
-  expect(errors).toEqual([]);
+  await using store = await connectConsul({ fetch: async () => new Response('', { status: 404, headers }) });
   headers.set('X-Consul-Results-Filtered-By-ACLs', 'true');
-  for (const prefix of ['a/', 'b/', 'c/']) await store.list(prefix);
-  expect(errors).toMatchObject([{ code: 'unauthorized' }]);
+  await expect(store.list('a/')).rejects.toMatchObject({ code: 'unauthorized' });
 });
+
+it('a permission error names the stored form of an encoded prefix', async () => {
+  const error = await connectError(403, 'Permission denied', { prefix: 'a.b/' });
+  expect(String(error)).toMatch(/under a\.2eb\/.*encodePrefix: false/);
+});
+
+describe.each(['{"status":"maintenance"}', '[]', '[{}]', 'true', '{"Results":[]}'])(
+  "a proxy's own answer %s",
+  (body) => {
+    /** Opens a store behind a proxy that answers the requests for `path` itself. */
+    async function open(path: string) {
+      const time = new VirtualTime();
+      const fetch = async (url: string): Promise<Response> => {
+        if (url.includes(path)) return new Response(body);
+        return url.includes('/kv/')
+          ? new Response('', { status: 404, headers: { 'x-consul-index': '1' } })
+          : Response.json({ ID: 's' });
+      };
+      return { time, store: await connectConsul({ fetch, clock: time.clock, onError() {} }) };
+    }
+
+    it('does not confirm a put or a delete', async () => {
+      const { store } = await open('/txn');
+      await expect(store.put('a', '')).rejects.toMatchObject({ code: 'wrong-server' });
+      await expect(store.delete('a')).rejects.toMatchObject({ code: 'wrong-server' });
+    });
+
+    it('does not open a session', async () => {
+      await expect((await open('/create')).store.openSession()).rejects.toMatchObject({ code: 'wrong-server' });
+    });
+
+    it('does not renew a session', async () => {
+      const { time, store } = await open('/renew');
+      const { signal } = await store.openSession({ ttlMs: 10_000 });
+      await time.until(() => signal.aborted || time.clock.now() > 30_000);
+      expect(signal.aborted).toBe(true);
+    });
+  },
+);
 
 it("a Consul store reports one error each time the server's revision goes backwards", async () => {
   const revisions = [7, 9, 4, 5, 6, 2];

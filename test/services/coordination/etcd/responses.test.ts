@@ -17,11 +17,17 @@ describe('a server that is not etcd', () => {
     ['a number', 200, '5'],
     ['null', 200, 'null'],
     ['fields of the wrong type', 200, '{"header":{"revision":"x"},"kvs":5}'],
+    ['an envelope with a header of its own', 200, '{"header":{"status":"maintenance"}}'],
     ['a header that is null', 200, '{"header":null}'],
   ])('causes a `wrong-server` error that includes the URL when it returns %s', async (_, status, body) => {
     const error = await connectError(status, body);
     expect(error).toMatchObject({ code: 'wrong-server', outcome: 'failed' });
     expect((error as Error).message).toContain('http://127.0.0.1:2379/v3/kv/range');
+  });
+
+  it('does not confirm a delete with an answer that has no results', async () => {
+    await using store = await connectEtcd({ fetch: async () => Response.json({ header: { revision: '1' } }) });
+    await expect(store.delete('a')).rejects.toMatchObject({ code: 'wrong-server' });
   });
 
   /** Mimics Node.js `fetch`, with SSH on port 22 and etcd on all other ports. */

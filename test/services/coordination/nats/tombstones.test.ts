@@ -1,6 +1,6 @@
 import { headers } from '@nats-io/transport-node';
 import { describe, expect, it, vi } from 'vitest';
-import { MAX_KEPT, Tombstones, type TombstonesOptions } from '../../../../src/services/coordination/nats/tombstones.ts';
+import { Tombstones, type TombstonesOptions } from '../../../../src/services/coordination/nats/tombstones.ts';
 import { FakeNatsBuckets } from '../../../support/servers/fake-nats-buckets.ts';
 import { VirtualTime } from '../../../support/virtual-time.ts';
 import { onFakeNats } from '../on-mocks.ts';
@@ -87,9 +87,8 @@ it('a create-only write takes over an expired key, however the removal of its to
 });
 
 it.each([
-  ['2.15.1', { max_bytes: 10_000 }, 999, 1],
-  ['2.15.1', { max_bytes: 10_000 }, 1000, 0],
-  ['2.15.1', { max_msgs: 10_000 }, 0, 0],
+  ['2.15.1', { max_bytes: 10_000 }, 5000, 1],
+  ['2.15.1', { max_msgs: 10_000 }, 0, 1],
   ['2.9.21', {}, 0, 0],
 ])('on NATS %s, a bucket with %o and %i bytes keeps %i tombstones', async (version, limit, bytes, count) => {
   const { nats, store, settle } = await open(version);
@@ -111,19 +110,29 @@ it('a tombstone is removed from a bucket that is too full for a spare', async ()
   expect(nats.stream().messages).toEqual([]);
 });
 
-it('a process keeps a limited number of tombstones under each first segment, without a listing', async () => {
-  const kept: string[] = [];
+it('a delete fails with `store-full` if its tombstone must stay and does not fit', async () => {
+  const { nats, store } = await open();
+  await store.put('a', '');
+  nats.beforeWrite.push(() => Promise.reject(new Error('maximum bytes exceeded')));
+  await expect(store.delete('a')).rejects.toMatchObject({ code: 'store-full' });
+});
+
+it('a reply without a sequence does not confirm a write', async () => {
+  const { jetStream, store } = await open();
+  vi.spyOn(jetStream.client, 'publish').mockResolvedValue({ status: 'ok' } as never);
+  await expect(store.put('a', '')).rejects.toMatchObject({ code: 'wrong-server', outcome: 'unknown' });
+});
+
+it('a process keeps the tombstones of any number of deleted keys', async () => {
+  let keptCount = 0;
   const tombstones = new Tombstones({
     headers,
     revivesReplaced: () => true,
-    hasRoom: () => true,
-    inBackground() {},
-    write: async (_signal, key, _expected, header) => (header.has('Quorate-Tombstone') ? kept.push(key) : 1),
+    write: async (_signal, _key, _expected, header) => (header.get('Quorate-Tombstone') === 'kept' ? ++keptCount : 1),
   } as Partial<TombstonesOptions> as TombstonesOptions);
-  const remove = (key: string) => tombstones.write(new AbortController().signal, { key, sequence: 1 }, false);
-  for (let n = 0; n < MAX_KEPT + 5; n++) await remove(`carts.${n}.items`);
-  await remove('admins.eve');
-  expect(kept.slice(MAX_KEPT - 1)).toEqual([`carts.${MAX_KEPT - 1}.items`, 'admins.eve']);
+  const { signal } = new AbortController();
+  for (let n = 0; n < 11_000; n++) await tombstones.write(signal, { key: `carts.${n}`, sequence: 1 }, false);
+  expect(keptCount).toBe(11_000);
 });
 
 it.each([
@@ -148,19 +157,16 @@ it('a spare tombstone is removed without another write', async () => {
   expect(nats.stream()).toMatchObject({ messages: [], last: 200 });
 });
 
-it('a reader removes only the kept tombstones beyond the limit, and at most 1,000 at once', () => {
+it.each([
+  ['kept', 0],
+  ['spare', 1000],
+])('of 11,000 %s tombstones, a reader removes %i at once', (role, count) => {
   const inBackground = vi.fn();
   const sweep = new Tombstones({ inBackground } as Partial<TombstonesOptions> as TombstonesOptions).sweeper(1e6);
-  const kept = headers();
-  kept.set('Quorate-Tombstone', 'kept');
-  const find = (from: number, count: number): void => {
-    for (let n = 0; n < count; n++) sweep({ key: 'a', sequence: from + n, headers: kept });
-  };
-  find(1, MAX_KEPT + 5);
-  find(MAX_KEPT + 1, 5); // these are being removed already
-  expect(inBackground).toHaveBeenCalledTimes(5);
-  find(2 * MAX_KEPT, 2000);
-  expect(inBackground).toHaveBeenCalledTimes(1000);
+  const header = headers();
+  header.set('Quorate-Tombstone', role);
+  for (let sequence = 1; sequence <= 11_000; sequence++) sweep({ key: 'a', sequence, headers: header });
+  expect(inBackground).toHaveBeenCalledTimes(count);
 });
 
 it.each([undefined, 5])('a repeated listing with limit %s skips known tombstones, and sees changes', async (limit) => {
