@@ -2,6 +2,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.ts';
 import { checkClock } from '../../base/core/system.ts';
 import { WakeablePause } from '../../base/waiting/index.ts';
+import { lowerBound } from '../../replication/state/collections/sorted-keys.ts';
 import type { StoreOptions } from './background.ts';
 import { createStore, STORE_KEYS } from './create-store.ts';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.ts';
@@ -37,9 +38,12 @@ export class MemoryEngine implements StoreEngine {
   readonly caps: StoreCapabilities = { ...DEFAULT_CAPS, watch: 'push' };
   readonly clock: Clock;
   readonly #rows = new Map<string, Row>();
+  /** The keys of `#rows`, sorted. */
+  readonly #keys: string[] = [];
+  readonly #keysBySession = new Map<string | undefined, Set<string>>();
   /** When each session ends, unless it is renewed. */
   readonly #sessionDeadlines = new Map<string, number>();
-  readonly #watchers = new Set<(change: StoreChange) => void>();
+  readonly #watchersByPrefix = new Map<string, Set<(change: StoreChange) => void>>();
   #revision = 0n;
   #sessionCount = 0;
 
@@ -79,7 +83,8 @@ export class MemoryEngine implements StoreEngine {
 
   #endSession(id: string): void {
     this.#sessionDeadlines.delete(id);
-    for (const [key, { session }] of this.#rows) if (session === id) this.#remove(key);
+    for (const key of this.#keysBySession.get(id) ?? []) this.#remove(key);
+    this.#keysBySession.delete(id);
   }
 
   async get(key: string): Promise<Entry | null> {
@@ -92,8 +97,12 @@ export class MemoryEngine implements StoreEngine {
     if (session !== undefined && !this.#sessionDeadlines.has(session))
       throw new SessionLostError('the store has ended it');
     const entry = new StoredEntry(key, typeof value === 'string' ? value : new Uint8Array(value), ++this.#revision);
+    const replaced = this.#rows.get(key);
+    if (replaced === undefined) this.#keys.splice(lowerBound(this.#keys, key), 0, key);
+    else this.#keysBySession.get(replaced.session)?.delete(key);
+    if (session !== undefined) this.#keysBySession.getOrInsertComputed(session, () => new Set()).add(key);
     this.#rows.set(key, { entry, session });
-    this.#notify({ type: 'put', entry });
+    this.#notify(key, { type: 'put', entry });
     return entry.revision;
   }
 
@@ -111,27 +120,29 @@ export class MemoryEngine implements StoreEngine {
   }
 
   #remove(key: string): void {
+    this.#keysBySession.get(this.#rows.get(key)!.session)?.delete(key);
+    this.#keys.splice(lowerBound(this.#keys, key), 1);
     this.#rows.delete(key);
-    this.#notify({ type: 'delete', key, revision: ++this.#revision });
+    this.#notify(key, { type: 'delete', key, revision: ++this.#revision });
   }
 
-  #notify(change: StoreChange): void {
-    for (const push of this.#watchers) push(change);
+  #notify(key: string, change: StoreChange): void {
+    for (let length = 0; length <= key.length && this.#watchersByPrefix.size > 0; length++)
+      for (const push of this.#watchersByPrefix.get(key.slice(0, length)) ?? []) push(change);
   }
 
-  async list(prefix: string): Promise<Listing> {
-    const entries = Array.from(this.#rows.values(), ({ entry }) => entry).filter(({ key }) => key.startsWith(prefix));
-    entries.sort((a, b) => (a.key < b.key ? -1 : 1));
+  async list(prefix: string, _signal?: AbortSignal, limit = Infinity): Promise<Listing> {
+    const entries: Entry[] = [];
+    for (let at = lowerBound(this.#keys, prefix); entries.length < limit && this.#keys[at]?.startsWith(prefix); at++)
+      entries.push(this.#rows.get(this.#keys[at]!)!.entry);
     return { entries, revision: this.#revision };
   }
 
   async subscribe(prefix: string, push: (change: StoreChange) => void): Promise<() => void> {
-    const watcher = (change: StoreChange): void => {
-      const { key } = change.type === 'put' ? change.entry : change;
-      if (key.startsWith(prefix)) push(change);
+    const watchers = this.#watchersByPrefix.getOrInsertComputed(prefix, () => new Set()).add(push);
+    return () => {
+      if (watchers.delete(push) && watchers.size === 0) this.#watchersByPrefix.delete(prefix);
     };
-    this.#watchers.add(watcher);
-    return () => this.#watchers.delete(watcher);
   }
 
   async close(): Promise<void> {

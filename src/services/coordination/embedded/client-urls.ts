@@ -1,4 +1,3 @@
-import { isQuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import type { Peers } from '../../../replication/state/peers.ts';
 
@@ -17,10 +16,7 @@ const MAX_URLS = 16;
 /** The client URLs of each member, or `undefined` for an unreachable member that has never reported any. */
 type UrlsByMember = ReadonlyMap<NodeId, readonly string[] | undefined>;
 
-/**
- * Collects the URLs at which members serve etcd clients. Compatibility: members ask each other directly instead of
- * replicating the URLs, because a member running release 0.2.0 could not apply such a log entry.
- */
+/** Collects the URLs at which members serve etcd clients. They are not replicated, so members ask each other. */
 export class ClientUrls {
   /**
    * A URL getter for each server of this member. They are functions because a joining member learns its address later.
@@ -54,9 +50,8 @@ export class ClientUrls {
     try {
       const urls = await this.#peers.ask(member, CLIENT_URLS, { timeoutMs: REQUEST_TIMEOUT_MS });
       return Array.isArray(urls) ? urls.filter((url) => typeof url === 'string').slice(0, MAX_URLS) : [];
-    } catch (error) {
-      // Compatibility: older releases do not support this request.
-      return isQuorateError(error, 'malformed') ? [] : undefined;
+    } catch {
+      return undefined; // the member is unreachable
     }
   }
 }

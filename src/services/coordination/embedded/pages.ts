@@ -23,10 +23,7 @@ const MAX_ATTEMPTS = 5;
 /** Selects the rows to read, in key order. */
 type RowQuery = Pick<RangeRequest, 'from' | 'to' | 'revision' | 'limit'> & WithPayloadLimit;
 
-/**
- * Asks for the first rows of a range. Compatibility: members running an older release ignore `paged` and return all
- * rows up to the limit.
- */
+/** Asks for the first rows of a range. */
 export interface PageRequest extends RowQuery {
   readonly paged: true;
 }
@@ -91,10 +88,7 @@ async function readPages(query: RowQuery, fetchPage: FetchPage): Promise<Omit<Pa
 
 /** One page of a {@link WatchAnswer}. */
 export interface ChangesPage extends WatchAnswer {
-  /**
-   * Whether this page continues the previous page, and so omits the changes that the client already has. Compatibility:
-   * members running an older release always start from the first change.
-   */
+  /** Whether this page continues the previous page, and so omits the changes that the client already has. */
   readonly continues?: boolean;
   /** Whether the page ends in the middle of a revision, so that the client must request the rest. */
   readonly isPartial?: boolean;
@@ -103,12 +97,10 @@ export interface ChangesPage extends WatchAnswer {
 /**
  * Returns as many whole revisions of a watch response as fit in a page.
  *
- * @param skip - how many changes the client already has. Compatibility: `undefined` for an older client, which cannot
- *   handle partial revisions
+ * @param first - how many changes the client already has
  */
-export function pageOfChanges(answer: WatchAnswer, skip: number | undefined, roomBytes?: number): ChangesPage {
+export function pageOfChanges(answer: WatchAnswer, first: number, roomBytes?: number): ChangesPage {
   const { changes } = answer;
-  const first = skip ?? 0;
   if (changes === null || changes.length <= first) return answer;
   /** The index after the last complete revision. */
   let end = first;
@@ -116,8 +108,8 @@ export function pageOfChanges(answer: WatchAnswer, skip: number | undefined, roo
   for (let bytes = 0; index < changes.length; index++) {
     const [key, revision, row] = changes[index]!;
     bytes += bytesOf(key, row);
-    // Stop at the size limit, but only after a whole revision, or after one change if the client accepts partial pages.
-    if (bytes > pageBytes(roomBytes) && (end > first || (skip !== undefined && index > first))) break;
+    // Stop at the size limit, but only after one change.
+    if (bytes > pageBytes(roomBytes) && index > first) break;
     if (changes[index + 1]?.[1] !== revision) end = index + 1;
   }
   const continues = first > 0 && { continues: true };

@@ -1,5 +1,6 @@
 import { MalformedError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
+import { isCount } from '../../../base/core/parsing.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import { isExpectedError } from '../../../io/driver/node-events.ts';
@@ -26,7 +27,7 @@ import { MAX_HISTORY_BYTES } from './write.ts';
  * changes that the client already has, and `roomBytes` is its payload limit.
  */
 export type StoreRequest =
-  | { readonly watch: WatchRequest; readonly skip?: number; readonly roomBytes?: number }
+  | { readonly watch: WatchRequest; readonly skip: number; readonly roomBytes?: number }
   /** Renews these leases. */
   | { readonly renew: readonly string[] }
   /** Asks for the remaining time of these leases. */
@@ -42,11 +43,8 @@ export interface StoreStatus {
   readonly leases: number;
   /** The size of all keys and values, in bytes. */
   readonly bytes: number;
-  /**
-   * The limit of `bytes`: the option `maxBytes` of the member that answers. Compatibility: absent if that member runs
-   * an older version of the library.
-   */
-  readonly maxBytes?: number;
+  /** The limit of `bytes`: the option `maxBytes` of the member that answers. */
+  readonly maxBytes: number;
   readonly members: readonly MemberStatus[];
   /** Descriptions of the problems that keep members from working. */
   readonly problems: readonly string[];
@@ -217,10 +215,9 @@ function parseRequest(body: unknown): StoreRequest {
   if (isStringArray(left)) return { left };
   const { from, to, after } = Object(watch) as Partial<Record<keyof WatchRequest, unknown>>;
   const isRange = typeof from === 'string' && (to === undefined || typeof to === 'string');
-  const skipOption = typeof skip === 'number' && Number.isInteger(skip) && skip >= 0 && { skip };
   const sizeOption = typeof roomBytes === 'number' && { roomBytes };
-  if (isRange && typeof after === 'number' && after >= 0)
-    return { watch: { from, after, ...(to !== undefined && { to }) }, ...skipOption, ...sizeOption };
+  if (isRange && typeof after === 'number' && after >= 0 && isCount(skip))
+    return { watch: { from, after, ...(to !== undefined && { to }) }, skip, ...sizeOption };
   throw new MalformedError(
     'the member does not know this request; if the client has a newer version, upgrade the members first',
   );

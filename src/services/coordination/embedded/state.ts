@@ -103,10 +103,7 @@ export const storeState = defineBuiltInState(
     /** The number of keys attached to leases. */
     leased: ({ leased }): number => leased.size,
     get: ({ rows }, key: string): Row | null => rows.get(key) ?? null,
-    /**
-     * Reads a range. Compatibility: paged reads use this query too, because members running an older release would not
-     * recognize a separate query. For a page, `count` covers only that page.
-     */
+    /** Reads a range, or one page of it. For a page, `count` covers only that page. */
     range: (state, request: RangeRequest | PageRequest): RangeResult => {
       if (!('paged' in request)) return readRange(state, request);
       const page = readPage(state, request);
@@ -115,10 +112,7 @@ export const storeState = defineBuiltInState(
     /** The most recently written row under a prefix, among the rows older than `revision`. */
     previous: ({ rows }, prefix: string, revision: number): KeyRow | null => lastBefore(rows, prefix, revision),
     changesAfter: (state, revision: number, range?: KeyRange): Change[] | null => changesAfter(state, revision, range),
-    /**
-     * The rows that a range of revisions replaced. Compatibility: older members lack this query, so it is only run
-     * locally.
-     */
+    /** The rows that a range of revisions replaced. Only a member runs this query, on its own copy. */
     rowsBefore: (state, after: number, last: number): (Row | null)[] | null => rowsBefore(state, after, last),
     /** The TTL of each lease, or 0 if it does not exist. */
     ttls: (state, ids: readonly string[]): number[] => ids.map((id) => ttlOf(state, id)),

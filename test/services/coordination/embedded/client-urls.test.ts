@@ -3,14 +3,11 @@ import { QuorateError } from '../../../../src/base/core/errors.ts';
 import { ClientUrls } from '../../../../src/services/coordination/embedded/client-urls.ts';
 
 const TIMEOUT_ERROR = new QuorateError('timeout', '');
-const OLD_RELEASE_ERROR = new QuorateError('malformed', '');
 
 it.each([
   ['has moved', [['one'], ['two']], ['two']],
   ['is unreachable', [['one'], TIMEOUT_ERROR, TIMEOUT_ERROR], ['one']],
   ['has stopped serving', [['one'], []], ['one']],
-  ['runs an older release', [OLD_RELEASE_ERROR], []],
-  ['ran an older release and is now unreachable', [OLD_RELEASE_ERROR, TIMEOUT_ERROR], undefined],
   ['sends invalid and too many URLs', [[7, ...Array<string>(17).fill('one')]], Array<string>(16).fill('one')],
 ])('`fetchPeerUrls` handles a member that %s', async (_, answers, expected) => {
   const ask = vi.fn();

@@ -76,13 +76,7 @@ test('a listing restarts when its revision is compacted, for at most five attemp
 const change = (key: string, revision: number): Change => [key, revision, [HALF_PAGE, revision, revision, 1, '']];
 const backlog = { changes: [change('a', 2), change('b', 3), change('c', 3), change('d', 3)], revision: 9 };
 
-test('a revision is never split across pages for an older client', () => {
-  expect(pageOfChanges(backlog, undefined)).toEqual({ changes: backlog.changes.slice(0, 1), revision: 2 });
-  const rest = { changes: backlog.changes.slice(1), revision: 9 };
-  expect(pageOfChanges(rest, undefined)).toEqual(rest);
-});
-
-test("a revision's changes are read across pages, or at once from a member without pagination", async () => {
+test("a revision's changes are read across pages, or at once if the member starts over", async () => {
   const whole: WatchAnswer = { changes: backlog.changes.slice(1), revision: 9 };
   expect(pageOfChanges(whole, 0).changes).toHaveLength(2);
   expect(await readChangesPaged(async (skip) => pageOfChanges(whole, skip))).toEqual(whole);

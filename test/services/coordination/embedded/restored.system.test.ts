@@ -78,7 +78,6 @@ describe('a store that is restored from a backup without a snapshot', () => rest
 
 it.each([
   ['early', 50_000, 50_000],
-  ['early', 7, 1001],
   ['new', 300, 300],
   ['new', 1e15, 1e15],
 ])('after a restore, id series %s with `first: %d` resumes at %d and warns once', async (name, first, expected) => {

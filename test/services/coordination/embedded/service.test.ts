@@ -22,7 +22,7 @@ function open() {
 }
 
 describe('a follower', () => {
-  it.each(['status', { watch: { from: '', after: 0 } }, { renew: ['1'] }, { left: ['1'] }])(
+  it.each(['status', { watch: { from: '', after: 0 }, skip: 0 }, { renew: ['1'] }, { left: ['1'] }])(
     'redirects the request %j to the leader',
     async (request) => {
       await expect(async () => open().service.answer(request)).rejects.toMatchObject({
@@ -32,12 +32,14 @@ describe('a follower', () => {
     },
   );
 
-  it.each([null, { renew: ['1', 2] }, { watch: { from: '', after: -1 } }, { watch: { from: '', to: 1, after: 0 } }])(
-    'rejects the malformed request %j',
-    (request) => {
-      expect(() => open().service.answer(request)).toThrow('does not know this request');
-    },
-  );
+  it.each([
+    null,
+    { renew: ['1', 2] },
+    { watch: { from: '', after: -1 }, skip: 0 },
+    { watch: { from: '', to: 1, after: 0 }, skip: 0 },
+  ])('rejects the malformed request %j', (request) => {
+    expect(() => open().service.answer(request)).toThrow('does not know this request');
+  });
 
   it.each(['the leader changes', 'it closes'])(
     'answers a pending watch with the latest revision when %s',
@@ -77,7 +79,7 @@ it.each([
   });
   const answered = vi.fn();
   for (let watch = 0; watch < 3; watch++)
-    void Promise.resolve(service.answer({ watch: { from: '', after: 4 } })).then(answered);
+    void Promise.resolve(service.answer({ watch: { from: '', after: 4 }, skip: 0 })).then(answered);
   for (const count of expected) {
     await new Promise((resolve) => setImmediate(resolve));
     expect(answered).toHaveBeenCalledTimes(count);

@@ -36,8 +36,8 @@ export interface TaskRecord {
   /** Why the last attempt failed. */
   readonly error?: string | undefined;
   /**
-   * Set on a subtask (a part of a split task): the parent's `id` and `run`, and this part's index. Compatibility: older
-   * releases of the library omit `run`.
+   * Set on a subtask (a part of a split task): the parent's `id` and `run`, and this part's index. Stored format: early
+   * releases omit `run`.
    */
   readonly parent?: { readonly id: string; readonly part: number; readonly run?: string | undefined } | undefined;
   /** The number of parts, once the task has been split. */

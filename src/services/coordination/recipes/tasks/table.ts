@@ -79,13 +79,9 @@ export class TaskTable {
     return Math.max(Math.floor(this.#wallTime()), 0);
   }
 
-  /**
-   * The prefix that workers watch for wake-ups, which are writes to the key `bell/ring`. Compatibility: older releases
-   * write the key `bell` instead, so the prefix omits the slash to match both. NATS is the exception: there, a prefix
-   * without the slash would list the whole queue on each change.
-   */
+  /** The prefix that workers watch for wake-ups, which are writes to the key `bell/ring`. */
   get wakeUpPrefix(): string {
-    return `${this.#prefix}${this.store.engine === 'NATS' ? 'bell/' : 'bell'}`;
+    return `${this.#prefix}bell/`;
   }
 
   /** Notifies workers of a task that is due at the given time. Failure is harmless, since workers also poll. */
@@ -230,7 +226,6 @@ export class TaskTable {
 
   /**
    * Writes a reminder. Its value is `run` (followed by the rank, if any) to start the task, or `look` to check on it.
-   * Compatibility: older releases treat a value with a rank as `look`, but still run the task.
    */
   async #putReminder({ key, isStart }: Reminder, rank: number | undefined, signal: AbortSignal): Promise<Guard> {
     const start = rank === undefined || rank === 0 ? 'run' : `run ${rank}`;
