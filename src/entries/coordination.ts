@@ -8,7 +8,7 @@ export { Barrier } from '../services/coordination/recipes/barrier.ts';
 export type { StoreOptions } from '../services/coordination/background.ts';
 export { createStore } from '../services/coordination/create-store.ts';
 export type { LockOptions } from '../services/coordination/waits.ts';
-export { Election, type ElectionRunOptions } from '../services/coordination/recipes/election.ts';
+export { Election } from '../services/coordination/recipes/election.ts';
 export type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../services/coordination/engine.ts';
 export { StoredEntry, type Entry } from '../services/coordination/entry.ts';
 export { unavailableError } from '../io/client/errors.ts';

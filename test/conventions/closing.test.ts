@@ -53,10 +53,10 @@ describe.each(['store', 'app'] as const)('a closing %s with a running task', (ki
     return { scene, clock: scene.clock, owner, store: owner.store };
   }
 
-  it('signals a leader with `stopsFirst` at once, starts no further term, and ends `run` when it has closed', async () => {
+  it('signals a leader at once, starts no further term, and ends `run` when it has closed', async () => {
     const { scene, clock, owner, store } = await openBusy((_, { clock }) => pause(clock, 6000));
     const [work, ended] = [vi.fn(({ signal }: { signal: AbortSignal }) => pause(clock, Infinity, signal)), vi.fn()];
-    void new Election(store, 'a').run(work, { stopsFirst: true }).then(ended);
+    void new Election(store, 'a').run(work).then(ended);
     await clock.run(500);
     void owner.close();
     expect(work.mock.calls[0]![0].signal.aborted).toBe(true);
@@ -73,9 +73,7 @@ describe.each(['store', 'app'] as const)('a closing %s with a running task', (ki
       written(await store.put('report', 'done', { guard: leadership }));
     });
     const written = vi.fn();
-    void new Election(store, 'a').run((grant) => pause(clock, Infinity, (leadership = grant).signal), {
-      stopsFirst: true,
-    });
+    void new Election(store, 'a').run((grant) => pause(clock, Infinity, (leadership = grant).signal));
     await clock.run(500);
     void owner.close();
     await clock.run(3000);
@@ -89,7 +87,7 @@ describe.each(['store', 'app'] as const)('a closing %s with a running task', (ki
       resigned(await election.resign());
     });
     const election = new Election(store, 'a');
-    void election.run(({ signal }) => pause(clock, Infinity, signal), { stopsFirst: true });
+    void election.run(({ signal }) => pause(clock, Infinity, signal));
     await clock.run(500);
     void owner.close();
     await clock.run(1000);
@@ -102,7 +100,7 @@ describe.each(['store', 'app'] as const)('a closing %s with a running task', (ki
       await new Mutex(store, 'a').run(({ signal }) => pause(clock, 2000).then(() => signalled.push(signal.aborted)));
       const stop = new AbortController();
       const work = ({ signal }: { signal: AbortSignal }): void => (signalled.push(signal.aborted), stop.abort());
-      await new Election(store, 'a').run(work, { signal: stop.signal, stopsFirst: true }).catch(() => {});
+      await new Election(store, 'a').run(work, { signal: stop.signal }).catch(() => {});
     });
     await clock.run(500);
     void owner.close();

@@ -32,7 +32,7 @@ export function closingOf(store: CoordinationStore): ClosingSignals {
   }));
 }
 
-/** Asks the leaders with `stopsFirst` to stop now, so that they have the whole drain, however long other work takes. */
+/** Asks the leaders to stop now, so that they have the whole drain, however long other work takes. */
 export function beginDrain(store: CoordinationStore): void {
   closingOf(store).draining.abort(new ClosedError('the store'));
 }

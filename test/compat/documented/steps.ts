@@ -12,6 +12,7 @@ export const STEPS: Steps = {
     { programs: ['guide/cache#2'], replace: /^.*staleIfTimeout.*\n/gm, by: '' },
     { programs: ['guide/hosting-a-core#3'], replace: 'flowControl: true, ordered', by: 'ordered' },
     { programs: ['guide/http#6'], replace: ', waitWhenFull: true', by: '' },
+    { programs: ['guide/locks#4'], replace: ', stopsFirst: true', by: '' },
     { programs: ['guide/quorum#3'], replace: ', loopback: true', by: '' },
     { programs: ['guide/requests#2', 'guide/tutorials/sharded-service'], replace: /loopback: true,\s+/g, by: '' },
   ],

@@ -331,19 +331,6 @@ describe('a leader', () => {
     expect(closed).toHaveBeenCalled();
   });
 
-  it('gets its signal only after the tasks have drained, so they can finish with that signal', async () => {
-    const { clock, store, closed } = setup();
-    const [tasks, finished] = [new Tasks(store, 'exports'), vi.fn()];
-    await tasks.add('a', 1);
-    void new Election(store, 'a').run(({ signal }) => {
-      tasks.work(() => later(clock, 6000).then(() => finished(signal.aborted))).catch(() => {});
-    });
-    await clock.run(500);
-    void store.close().then(closed);
-    await clock.run(6000);
-    expect([finished.mock.calls, closed.mock.calls.length]).toEqual([[[false]], 1]);
-  });
-
   it('that closes its store waits for another leader', async () => {
     const { clock, store, closed } = setup();
     void new Election(store, 'a').run(() => later(clock, 3000));

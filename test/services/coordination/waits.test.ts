@@ -32,7 +32,7 @@ describe('a wait with `timeoutMs`', () => {
     await new Mutex(owners.open(), 'b').lock();
     await new Semaphore(owners.open(), 'permits', 1).acquire();
     const { store, cut } = openDisconnectable(owners);
-    const waiting = expect(wait(store)).rejects.toMatchObject({ code: 'timeout', outcome: 'failed' });
+    const waiting = expect(wait(store)).rejects.toMatchObject({ code: 'timeout' });
     await owners.run(50);
     cut();
     await owners.settled(waiting);

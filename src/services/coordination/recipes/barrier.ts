@@ -49,35 +49,40 @@ export class Barrier {
   /**
    * Waits until all parties have arrived. A process that died or gave up stops counting once the store notices.
    *
-   * @throws TimeoutError with outcome `failed` after `timeoutMs`
+   * @throws TimeoutError after `timeoutMs`. Its outcome is `unknown` once this process may have arrived, since the
+   * others may have counted it and passed
    * @throws SessionLostError when this process was cut off for too long: the other processes may have continued without
    * it
    */
-  wait(options: LockOptions = {}): Promise<void> {
-    const callInfo = { call: 'wait', what: `the barrier ${this.#queue.prefix}`, logging: this.#queue.logging };
-    return withLockOptions(this.#store, callInfo, options, (signal) => this.#join(signal));
-  }
-
-  async #join(signal: AbortSignal | undefined): Promise<void> {
+  async wait(options: LockOptions = {}): Promise<void> {
     const store = this.#store;
+    const callInfo = { call: 'wait', what: `the barrier ${this.#queue.prefix}`, logging: this.#queue.logging };
     const abandoned = abandonedKeys.getOrInsertComputed(store, () => new Set());
-    for (const key of abandoned) {
-      // A key that is too long was never written, and must not fail every later wait.
-      const deletion = retryCall(store, signal, () => store.delete(key, { signal }));
-      await nullOnError('invalid-key', deletion);
-      abandoned.delete(key);
-    }
     let ownKey: string | undefined;
-    try {
+    const join = async (signal: AbortSignal | undefined): Promise<void> => {
+      await this.#deleteKeys(abandoned, signal);
       await this.#queue.join((position) => this.#waitAtGate(position), signal, {
         waits: true,
         onKey: (key) => (ownKey = key),
       });
+    };
+    try {
+      await withLockOptions(store, callInfo, options, join);
     } catch (error) {
       if (ownKey === undefined) throw error;
       abandoned.add(ownKey);
       // The other parties may have counted this arrival, and passed.
-      throw afterEffects(error !== signal?.reason, error);
+      throw afterEffects(error !== options.signal?.reason, error);
+    }
+  }
+
+  async #deleteKeys(keys: Set<string>, signal: AbortSignal | undefined): Promise<void> {
+    const store = this.#store;
+    for (const key of keys) {
+      // A key that is too long was never written, and must not fail every later wait.
+      const deletion = retryCall(store, signal, () => store.delete(key, { signal }));
+      await nullOnError('invalid-key', deletion);
+      keys.delete(key);
     }
   }
 

@@ -1,8 +1,8 @@
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkFunction } from '../../../base/core/options.ts';
 import type { Report } from '../../../base/core/report.ts';
-import { checkSignal, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.ts';
+import { sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.ts';
 import { DRAIN_MS } from '../../../base/waiting/work.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { createStoreReporter, WATCH_FAILED } from '../background.ts';
@@ -17,18 +17,6 @@ import { TermLoop } from './term-loop.ts';
 
 /** The delay between two terms of `run`, in milliseconds, so that work that always throws does not spin. */
 const BETWEEN_TERMS_MS = 1000;
-
-/** Options of {@link Election.run}. */
-export interface ElectionRunOptions extends CallOptions {
-  /**
-   * Whether the leader's signal aborts as soon as the store or its app begins to close, so that the work has 9 s to
-   * stop. Otherwise it aborts after the tasks and jobs have drained, which may leave the work only a second. Leave it
-   * off if such handlers use the leader's signal.
-   *
-   * @defaultValue false
-   */
-  readonly stopsFirst?: boolean;
-}
 
 /**
  * Elects one leader among processes. When the leader resigns, dies or is cut off, the next candidate takes over. A
@@ -82,20 +70,19 @@ export class Election {
    *
    * `work` must return soon after the signal of its grant aborts: the leadership is released only then. If `work`
    * returns earlier, this process still leads. If it throws, the error is reported and the next candidate takes over.
+   * The signal aborts as soon as the store or its app begins to close, and `work` then has 9 s to stop.
    *
    * @returns a promise that resolves when the store or its app has closed, and the work has stopped
    * @throws the signal's reason if the signal aborts, but only after the work has stopped and the leadership is
    * released; QuorateError for a failure that waiting cannot fix, such as a wrong password
    */
-  async run(work: (grant: Grant) => unknown, options: ElectionRunOptions = {}): Promise<void> {
+  async run(work: (grant: Grant) => unknown, options: CallOptions = {}): Promise<void> {
     checkFunction('work', work);
     const { store, logging } = this.#queue;
-    checkOptionKeys('run', checkOptions('options', options), 'signal stopsFirst', logging);
-    const callerSignal = checkSignal(options.signal);
-    const { draining, drained, closed } = closingOf(store);
-    const { signal: closing } = options.stopsFirst === true ? draining : drained;
+    const callerSignal = signalOf('run', options, logging);
+    const { draining, closed } = closingOf(store);
     // A task or a lock's function may still start an election while the store drains.
-    const ends = [callerSignal, closing.aborted ? undefined : closing, closed.signal];
+    const ends = [callerSignal, draining.signal.aborted ? undefined : draining.signal, closed.signal];
     const wasStopped = await this.#terms.run(ends, async ({ stop, resigned }) => {
       try {
         await (this.#term = this.#serveTerm(work, stop, [callerSignal, resigned]));

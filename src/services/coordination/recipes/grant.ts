@@ -1,11 +1,19 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { isInstance, sharedSymbol } from '../../../base/core/copies.ts';
+import { isInstance, sharedSymbol, sharedWeakMap } from '../../../base/core/copies.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asInterruption, asReasonOf, asRefusal } from '../../../base/core/interruption.ts';
 import { afterUserCode } from '../../../base/core/outcome.ts';
-import { holdProcess, linkAbort, runObserved, unlessAborted, holdProcessUntil } from '../../../base/waiting/index.ts';
+import {
+  holdProcess,
+  linkAbort,
+  runObserved,
+  sleepInBackground,
+  unlessAborted,
+  holdProcessUntil,
+} from '../../../base/waiting/index.ts';
 import { throttleReports } from '../../../io/client/errors.ts';
 import { holdersOf } from '../drain.ts';
 import { SessionLostError } from '../errors.ts';
@@ -195,10 +203,18 @@ export class LockTicket implements Grant {
   }
 }
 
+/** The delay after a deletion that the store has denied, in milliseconds. */
+const DENIED_RETRY_MS = 1000;
+
+/** The end of each session's queue of denied deletions. */
+const deniedDeletions = /* @__PURE__ */ sharedWeakMap<Session, Promise<unknown>>('deniedDeletions');
+
 /**
  * Deletes a ticket's key. Retries for as long as the session lives, since a leftover key would block other processes.
+ * Deletions that the store has denied take turns, so that any number of them cost one request a second.
  *
- * @param token - if given, a key with a different revision is kept, because it now belongs to another process
+ * @param token - if given, a key with a different revision is kept, because it now belongs to another process.
+ *   Without it, the key may never have been written.
  */
 export async function deleteTicket(
   { store, session, report }: TicketOwner,
@@ -209,14 +225,36 @@ export async function deleteTicket(
   if (signal.aborted) return;
   const options = token === undefined ? {} : { ifRevision: token };
   let reportFailure: Report | undefined;
-  const mayRetry = (error: unknown): boolean => {
-    if (isQuorateError(error, 'conflict') || isQuorateError(error, 'closed')) return false;
-    (reportFailure ??= throttleReports(store.clock, report))(error);
-    return true;
+  let isDenied = false;
+  const attempt = async (): Promise<void> => {
+    signal.throwIfAborted();
+    try {
+      // `delete` gets no signal, which would keep it from being batched with other requests.
+      await unlessAborted(store.delete(key, options), signal);
+    } catch (error) {
+      if (signal.aborted || isQuorateError(error, 'conflict') || isQuorateError(error, 'closed')) return;
+      const isFirstDenial = !isDenied && !isTemporary(error);
+      if (isFirstDenial && token === undefined && (await store.get(key, { signal }).catch(() => {})) === null) return;
+      isDenied ||= isFirstDenial;
+      (reportFailure ??= throttleReports(store.clock, report))(error);
+      throw error;
+    }
   };
-  // `delete` gets no signal, which would keep it from being batched with other requests.
-  const deletion = retryCall(store, signal, () => unlessAborted(store.delete(key, options), signal), mayRetry);
-  // Errors can be ignored: the key either belongs to another process, or is deleted when its session ends.
+  const attemptInTurn = (): Promise<void> => {
+    const turn = Promise.resolve(deniedDeletions.get(session)).then(attempt);
+    deniedDeletions.set(
+      session,
+      turn.catch(() => sleepInBackground(store.clock, DENIED_RETRY_MS, signal)),
+    );
+    return turn;
+  };
+  const deletion = retryCall(
+    store,
+    signal,
+    () => (isDenied ? attemptInTurn() : attempt()),
+    () => true,
+  );
+  // It fails only when the session has ended, which deletes the key too.
   await holdProcessUntil(store.clock, deletion).catch(() => {});
 }
 

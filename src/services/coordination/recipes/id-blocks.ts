@@ -26,15 +26,16 @@ export interface IdBlocksOptions extends LogOptions {
   readonly size?: number;
   /**
    * The first number to issue, unless the stored counter is higher. If you give it, the numbers do not jump ahead on
-   * Redis or after a restore. So after the store has lost data, raise it above all issued numbers.
+   * Redis or after a restore. So on Redis it needs `unsafe`, and after the store has lost data, you must raise it above
+   * all issued numbers.
    *
    * @defaultValue 1
    */
   readonly first?: number;
   /**
    * Applies only to an engine that may lose acknowledged writes, such as Redis. With `true`, numbers start at `first`,
-   * and can be issued twice after such a loss. With `false`, the constructor warns, and a new counter without `first`
-   * starts at the current time in microseconds since 1970, which makes repeated numbers rare.
+   * and can be issued twice after such a loss. With `false`, a new counter starts at the current time in microseconds
+   * since 1970, which makes repeated numbers rare, and `first` or a stored counter with small numbers is refused.
    *
    * @defaultValue `false`
    */
@@ -55,6 +56,12 @@ const MIN_CLOCK_BASED = 1e15;
 
 /** If this many revisions have passed since a counter was written, the store was probably restored in between. */
 const RESTORE_GAP = 1e7;
+
+/**
+ * A gap that only a restore explains. A restore advances the revision by one for each microsecond since 2020, or since
+ * the previous restore.
+ */
+const CERTAIN_RESTORE_GAP = 1e9;
 
 /** Returns the first free id that a counter's entry holds, or `null` if the entry is not an id counter. */
 export function parseCounter({ key, text }: Entry): number | null {
@@ -77,8 +84,7 @@ export function skipAfterRestore({ engine }: CoordinationStore, revision: bigint
  * backup, unless you give `first`.
  *
  * On Redis, a new counter starts from the current time (16 digits), so that it stays ahead of old ids after data loss.
- * For a 32-bit column, set `first`. Since Redis can lose writes in any failover, `IdBlocks` warns there. `unsafe: true`
- * turns off the warning and the time-based start.
+ * Since Redis can lose writes in any failover, small numbers, as for a 32-bit column, need `unsafe: true` there.
  */
 export class IdBlocks {
   readonly #store: CoordinationStore;
@@ -93,7 +99,10 @@ export class IdBlocks {
   #block: IdBlock = { first: 1, last: 0 };
   #refilling: Promise<void> | null = null;
 
-  /** @throws InvalidOptionError */
+  /**
+   * @throws InvalidOptionError
+   * @throws QuorateError with code `no-fencing` for `first` without `unsafe`, on an engine that may lose writes
+   */
   constructor(store: CoordinationStore, name: string, options: IdBlocksOptions = {}) {
     const { size = 1000, first = 1, unsafe = false } = checkOptions('options', options);
     checkOptionKeys('IdBlocks', options, 'size first unsafe log');
@@ -105,10 +114,9 @@ export class IdBlocks {
     this.#logging = { log: options.log ?? logOf(store) };
     this.#mayLoseWrites = store.caps.fencing === 'none' && !unsafe;
     if (!this.#mayLoseWrites) return;
-    const problem = `${store.engine} may lose writes, so the ids of ${JSON.stringify(name)} can repeat after a failover or a restart`;
-    const remedy = 'use another engine, or pass unsafe: true to count from `first` without this warning';
-    const start = this.#hasFirstOption ? '' : '. To make that rare, a new counter starts from the clock (16 digits)';
-    warn(this.#logging, 'no-fencing', `${problem}${start}; ${remedy}`);
+    if (this.#hasFirstOption) throw this.#unsafeError(`count from first (${first})`, 'leave out first, ');
+    const problem = `${store.engine} may lose writes, so the ids of ${JSON.stringify(name)} follow the clock (16 digits)`;
+    warn(this.#logging, 'no-fencing', `${problem}; keep the clocks synchronized, or ids can repeat after a failover`);
   }
 
   /**
@@ -142,7 +150,8 @@ export class IdBlocks {
    * @throws QuorateError with code `unavailable` or `timeout` if the engine does not answer. It is safe to call `take`
    * again: no number is issued twice.
    * @throws QuorateError with code `went-back` if the stored counter is below numbers that this process has already
-   * reserved
+   * reserved, or if the store was restored from a backup and `first` has not been raised above its counter
+   * @throws QuorateError with code `no-fencing` for a counter with small numbers on an engine that may lose writes
    * @throws OverloadedError when all numbers are used up
    */
   async take(options?: CallOptions): Promise<IdBlock> {
@@ -157,15 +166,18 @@ export class IdBlocks {
       const reservedEnd = this.#reservedEnd; // capture first: the read may miss a block that is reserved concurrently
       const { entry, skipped } = await this.#readCounter(options);
       const counter = entry === null ? null : this.#parse(entry.text);
-      const mayJump = this.#mayJump(counter, MIN_RESTORED_INDEX);
+      const mayJump = this.#mayJump(counter);
       const first = this.#firstFree(counter) + (mayJump ? skipped : 0);
       if (first < reservedEnd) throw this.#rollbackError(first);
+      const isOutdated = !mayJump && skipped >= CERTAIN_RESTORE_GAP && counter !== null && counter > this.#first;
+      if (isOutdated) throw new QuorateError('went-back', this.#describeRestore(first));
       const end = first + this.#size;
       if (end > Number.MAX_SAFE_INTEGER) throw new OverloadedError(this.#key, Number.MAX_SAFE_INTEGER);
       const put = this.#store.put(this.#key, `${end}`, { ...options, ifRevision: entry?.revision ?? 0n });
       if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
       this.#reservedEnd = Math.max(this.#reservedEnd, end);
-      if (!mayJump && skipped >= RESTORE_GAP) this.#warnOfRestore(first);
+      // A counter that is new or long unused looks the same as one that the backup lacks.
+      if (!mayJump && skipped >= RESTORE_GAP) warn(this.#logging, 'went-back', this.#describeRestore(first));
       return { first, last: end - 1 };
     }
   }
@@ -184,29 +196,31 @@ export class IdBlocks {
 
   /**
    * Returns the first unreserved id. On an engine that may lose writes, the id is at least the current time in
-   * microseconds, so that a lost counter update is unlikely to repeat ids. A counter that started with small ids is not
-   * raised, because its ids may have to fit in 32 bits.
+   * microseconds, so that a lost counter update is unlikely to repeat ids. A counter that started with small ids cannot
+   * be raised, because its ids may have to fit in 32 bits.
    */
   #firstFree(counter: number | null): number {
-    const followsClock =
-      this.#mayLoseWrites &&
-      (counter === null || counter >= MIN_CLOCK_BASED) &&
-      this.#mayJump(counter, MIN_CLOCK_BASED);
-    return Math.max(this.#first, counter ?? 0, followsClock ? Math.floor(1000 * this.#store.clock.wall()) : 0);
+    if (!this.#mayLoseWrites) return Math.max(this.#first, counter ?? 0);
+    const nowUs = Math.floor(1000 * this.#store.clock.wall()); // small on a test's virtual clock
+    if (counter !== null && counter < MIN_CLOCK_BASED && nowUs >= MIN_CLOCK_BASED)
+      throw this.#unsafeError(`continue at ${counter}`, 'delete the key to get ids of 16 digits, ');
+    return Math.max(this.#first, counter ?? 0, nowUs);
   }
 
-  /**
-   * Whether the counter may skip ahead to ids of at least `magnitude`. If the user set `first`, that is allowed only if
-   * the counter has already jumped from below `magnitude` to such ids.
-   */
-  #mayJump(counter: number | null, magnitude: number): boolean {
-    return !this.#hasFirstOption || (this.#first < magnitude && Math.max(counter ?? 0, this.#reservedEnd) >= magnitude);
+  /** Whether the counter may skip ahead after a restore. If the user set `first`, it must have done so before. */
+  #mayJump(counter: number | null): boolean {
+    const hasJumped = Math.max(counter ?? 0, this.#reservedEnd) >= MIN_RESTORED_INDEX;
+    return !this.#hasFirstOption || (this.#first < MIN_RESTORED_INDEX && hasJumped);
   }
 
-  #warnOfRestore(first: number): void {
-    const problem = `the store was restored from a backup, and the counter ${this.#key} goes on at ${first}`;
-    const remedy = 'if ids were issued after the backup, set the option `first` above them, or they will repeat';
-    warn(this.#logging, 'went-back', `${problem}; ${remedy}`);
+  #describeRestore(first: number): string {
+    const problem = `the store was restored from a backup, and the counter ${this.#key} would continue at ${first}`;
+    return `${problem}; set the option \`first\` above all ids issued so far, or they will repeat`;
+  }
+
+  #unsafeError(action: string, remedy: string): QuorateError {
+    const problem = `${this.#store.engine} may lose writes, so ${this.#key} cannot ${action} without repeating ids after a failover or a restart`;
+    return new QuorateError('no-fencing', `${problem}; ${remedy}use another engine, or pass unsafe: true`);
   }
 
   #parse(text: string): number {

@@ -78,6 +78,8 @@ export async function takeTicket(
 ): Promise<{ readonly ticket: QueueTicket; readonly previous: Entry | null }> {
   const { store, prefix, name, owner, session, waits, localQueue } = options;
   const key = prefix + name;
+  /** Whether a failed request may have created the key. */
+  let mayExist = false;
   /** Whether an unanswered request may still create the key, even after it has been deleted. */
   let mayBeInFlight = false;
   const cleanUp = (): void => {
@@ -88,8 +90,9 @@ export async function takeTicket(
     try {
       return await store.enqueue(prefix, name, owner, { session, signal });
     } catch (error) {
-      if (!mayBeInFlight || !isQuorateError(error, 'conflict')) {
-        mayBeInFlight ||= signal.aborted || !isRefusal(error);
+      if (!mayExist || !isQuorateError(error, 'conflict')) {
+        mayBeInFlight ||= signal.aborted || !isAnswer(error);
+        mayExist ||= mayBeInFlight || meaningOf(error).outcome === 'unknown';
         if (!signal.aborted) localQueue?.recordOutcome(error);
         throw asRefusal(error); // a ticket that was written is deleted below
       }
@@ -108,17 +111,20 @@ export async function takeTicket(
     const TicketClass = options.abortsOnRelease ? LeadershipTicket : QueueTicket;
     return { ticket: new TicketClass(options, { key, token: revision }, cleanUp), previous };
   } catch (error) {
-    if (mayBeInFlight) void deleteTicket(options, key).then(cleanUp); // a refused request has left no key
+    if (mayExist) void deleteTicket(options, key).then(cleanUp); // a refused request has left no key
     throw error;
   }
 }
 
 /**
- * Whether an error proves that its request has created no key. An outage does not, whatever its outcome, because a
- * custom engine may leave that at its default.
+ * Whether an error proves that its request has ended. An outage does not, whatever its outcome, because a custom engine
+ * may leave that at its default.
  */
-function isRefusal(error: unknown): boolean {
-  return isQuorateError(error) && error.outcome === 'failed' && (error.code === 'overloaded' || !isTemporary(error));
+function isAnswer(error: unknown): boolean {
+  if (!isQuorateError(error)) return false;
+  return error.outcome === 'failed'
+    ? error.code === 'overloaded' || !isTemporary(error)
+    : error.code === 'unauthorized'; // a script may be denied midway
 }
 
 /** Reads a ticket's revision from the store. @throws SessionLostError if the ticket is gone */

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { Endpoint } from '../../../traffic/members/endpoint.ts';
@@ -10,7 +10,7 @@ import { parseObject } from './json.ts';
 export interface ServiceInstance {
   /**
    * The address on which the instance listens, in the form that balancers use: `10.0.0.7:80`, `[2001:db8::7]:80` or
-   * `a.example:80`.
+   * `a.example:80`. A wildcard, such as `0.0.0.0`, is refused.
    */
   readonly address: string;
   /** The instance's share of the requests, relative to other instances; 0 or more. @defaultValue 1 */
@@ -46,10 +46,10 @@ export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = 
   checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining', owner);
   const checked = checkInstance(instance);
   if (WILDCARD_ADDRESS.test(checked.address))
-    warn(
-      owner,
-      'invalid-option',
-      `the address ${checked.address} leads each client to its own machine; register one that others can reach`,
+    throw new InvalidOptionError(
+      'address',
+      checked.address,
+      'an address that other machines can reach, since a wildcard leads each client to its own machine',
     );
   return checked;
 }

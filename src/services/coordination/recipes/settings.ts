@@ -13,6 +13,7 @@ import type { Entry } from '../entry.ts';
 import type { CoordinationStore, WatchEvent } from '../store.ts';
 import { signalOf } from '../waits.ts';
 import { parseObject, toJson, type JsonOwner } from './json.ts';
+import { fillNewFields, isFieldList, missingFields, uniquePaths, type FieldPath } from './settings-fields.ts';
 import { checkForStorage, isRestored } from './settings-form.ts';
 import { stoppable } from './stoppable.ts';
 
@@ -40,7 +41,10 @@ export interface SettingsCache {
  * outages of watches. If neither is set, these failures are reported like the store's own errors.
  */
 export interface SettingsOptions<Value> extends ReportOptions {
-  /** The value to use until settings are first set. It is not merged into stored settings: put defaults in `check`. */
+  /**
+   * The value to use until settings are first set. A field that a later release adds here has this value until it is
+   * set. A field that `set` has left out stays absent.
+   */
   readonly initial: Value;
   /**
    * Validates settings: returns them if they are valid, and throws otherwise. Runs before settings are stored and when
@@ -73,6 +77,15 @@ export interface SetOptions extends CallOptions {
   readonly ifVersion?: number;
   /** The reason for the change, for people to read. @defaultValue `''` */
   readonly note?: string;
+}
+
+/** A version as it is stored. */
+interface StoredVersion<Value = unknown> extends SettingsVersion<Value> {
+  /**
+   * The fields of `initial` that the writer left out. Stored format: absent up to 1.1.0, so a field that such a version
+   * lacks may have been deleted on purpose, and is not filled in.
+   */
+  readonly omitted?: readonly FieldPath[] | undefined;
 }
 
 const SET_OPTION_KEYS = 'ifVersion note signal';
@@ -162,22 +175,24 @@ export class Settings<Value> {
 
   /** Parses, validates and caches stored settings. @throws MalformedError; any error of `check` */
   #parseAndCache(text: string): SettingsVersion<Value> {
-    const { value, ...version } = parseVersion({ key: this.#key, text });
-    const accepted = { ...version, value: this.#check(value) };
-    if (!this.#hasCheck) this.#warnOfMissing(value);
+    const { value, omitted, ...version } = parseVersion({ key: this.#key, text });
+    const accepted = { ...version, value: this.#complete(this.#check(value), omitted) };
+    if (omitted === undefined && !this.#hasCheck) this.#warnOfMissing(value);
     this.#lastValidText = text;
     this.#lastSeen.save(text);
     return accepted;
   }
 
-  /**
-   * Warns if the stored settings lack fields that `initial` has. The fields are not filled in, because they may have
-   * been deleted on purpose.
-   */
+  /** Adds the fields of `initial` that the writer did not know. */
+  #complete(checked: Value, omitted: StoredVersion['omitted']): Value {
+    return omitted === undefined ? checked : fillNewFields(this.#initialVersion.value, checked, omitted);
+  }
+
+  /** Stored format: a version without `omitted` does not say whether a missing field is new or deleted. */
   #warnOfMissing(value: unknown): void {
-    const fields = missingFields(this.#initial, value).join(', ');
-    if (fields === '') return;
-    const message = `${this.#owner.what} are stored without ${fields}, which initial has; pass a check that supplies defaults`;
+    const fields = missingFields(this.#initial, value).map((path) => path.join('.'));
+    if (fields.length === 0) return;
+    const message = `${this.#owner.what} were stored by an older quorate without ${fields.join(', ')}, which initial has; call set once, with the fields that you need`;
     warnerOf(this.#owner)(message, 'invalid-option', () => message);
   }
 
@@ -202,11 +217,15 @@ export class Settings<Value> {
     const { checked, stored } = checkForStorage(copyData(value), this.#check);
     const isTyped = !this.#hasCheck || !isRestored(stored, checked, this.#check);
     const copy = JSON.parse(toJson('value', stored, this.#owner, { isTyped })) as Value;
-    return { ...(await holdProcessUntil(this.#store.clock, this.#set(copy, options, { signal }))), value: checked };
+    const omitted = missingFields(this.#initialVersion.value, checked);
+    // Keep the omissions of newer releases, whose fields this one does not know.
+    const written = this.#set(copy, (earlier = []) => uniquePaths([...earlier, ...omitted]), options, { signal });
+    return { ...(await holdProcessUntil(this.#store.clock, written)), value: checked };
   }
 
   async #set(
     value: Value,
+    omittedAfter: (earlier: StoredVersion['omitted']) => StoredVersion['omitted'],
     { ifVersion, note = '' }: SetOptions,
     callOptions: CallOptions,
   ): Promise<SettingsVersion<Value>> {
@@ -214,7 +233,7 @@ export class Settings<Value> {
     const store = this.#store;
     for (;;) {
       const entry = await store.get(this.#key, callOptions);
-      const { version } = entry === null ? this.#initialVersion : parseVersion(entry);
+      const { version, omitted }: StoredVersion = entry === null ? this.#initialVersion : parseVersion(entry);
       if (ifVersion !== undefined && version !== ifVersion) {
         const problem = `the settings ${this.#prefix} have version ${version}, not ${ifVersion}`;
         throw new QuorateError('conflict', `${problem}; read them again before you change them`);
@@ -222,10 +241,11 @@ export class Settings<Value> {
       // Archive the old version first, so that a crash here leaves no gap in the history.
       if (entry !== null && this.#historyLimit > 0) await store.put(this.#historyKey(version), entry.text, callOptions);
       const next = { version: version + 1, value, changedAt: Math.max(Math.floor(store.clock.wall()), 0), note };
-      const put = store.put(this.#key, JSON.stringify(next), { ...callOptions, ifRevision: entry?.revision ?? 0n });
+      const text = JSON.stringify({ ...next, omitted: omittedAfter(omitted) });
+      const put = store.put(this.#key, text, { ...callOptions, ifRevision: entry?.revision ?? 0n });
       if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
-      this.#lastValidText = JSON.stringify(next);
-      this.#lastSeen.remember(this.#lastValidText);
+      this.#lastValidText = text;
+      this.#lastSeen.save(text);
       if (entry !== null && entry.text === this.#reportedText && ifVersion === undefined)
         this.#warnOfOverwrite(version);
       await this.#pruneHistory(next.version - this.#historyLimit).catch(this.#report); // the next change retries this
@@ -257,7 +277,12 @@ export class Settings<Value> {
   /** Returns the kept versions as they were stored, newest first, including the current one. */
   async history(options?: CallOptions): Promise<readonly SettingsVersion<unknown>[]> {
     const { entries } = await this.#store.list(this.#prefix, { signal: signalOf('history', options, this.#owner) });
-    const versions = new Map(entries.map((entry) => [entry.key, parseVersion(entry)]));
+    const versions = new Map(
+      entries.map((entry) => {
+        const { omitted: _, ...version } = parseVersion(entry);
+        return [entry.key, version];
+      }),
+    );
     const current = versions.get(this.#key);
     if (current === undefined) return [];
     const former = Array.from(versions.values()).filter(({ version }) => version < current.version);
@@ -275,15 +300,16 @@ export class Settings<Value> {
     const setOptions = { note: `rollback to version ${version}`, ...pickOptions(options, SET_OPTION_KEYS) };
     if (version === 0) return this.set(this.#initial, setOptions);
     // Store the old value unchanged, since `check` may strip the fields of a newer release.
-    const stored = await this.#readOldValue(version, { signal });
-    const value = this.#check(structuredClone(stored));
-    return { ...(await holdProcessUntil(this.#store.clock, this.#set(stored, setOptions, { signal }))), value };
+    const { value: stored, omitted } = await this.#readOldVersion(version, { signal });
+    const value = this.#complete(this.#check(structuredClone(stored)), omitted);
+    const written = this.#set(stored, () => omitted, setOptions, { signal });
+    return { ...(await holdProcessUntil(this.#store.clock, written)), value };
   }
 
-  /** Reads the unvalidated value of an earlier version. */
-  async #readOldValue(version: number, options: CallOptions): Promise<Value> {
+  /** Reads an earlier version, without validating its value. */
+  async #readOldVersion(version: number, options: CallOptions): Promise<StoredVersion<Value>> {
     const entry = await this.#store.get(this.#historyKey(version), options);
-    if (entry !== null) return parseVersion(entry).value as Value;
+    if (entry !== null) return parseVersion(entry) as StoredVersion<Value>;
     const problem = `${this.#prefix} has no former version ${version}`;
     throw new QuorateError('not-found', `${problem}; history() lists the available versions`);
   }
@@ -340,25 +366,12 @@ export class Settings<Value> {
   }
 }
 
-/** The paths of the fields that `initial` has and `value` lacks. */
-function missingFields(initial: unknown, value: unknown): string[] {
-  if (!hasFields(initial) || !hasFields(value)) return [];
-  return Object.entries(initial).flatMap(([name, field]) => {
-    if (field !== undefined && value[name] === undefined) return name;
-    return missingFields(field, value[name]).map((path) => `${name}.${path}`);
-  });
-}
-
-function hasFields(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 /** Parses a stored version. @throws MalformedError */
-function parseVersion({ key, text }: Pick<Entry, 'key' | 'text'>): SettingsVersion<unknown> {
-  const fields: Partial<SettingsVersion<unknown>> = parseObject(text) ?? {};
-  const { version, value, changedAt, note } = fields;
+function parseVersion({ key, text }: Pick<Entry, 'key' | 'text'>): StoredVersion {
+  const fields: Partial<StoredVersion> = parseObject(text) ?? {};
+  const { version, value, changedAt, note, omitted } = fields;
   const isVersion = isCount(version) && value !== undefined && isCount(changedAt) && typeof note === 'string';
-  if (isVersion) return { version, value, changedAt, note };
+  if (isVersion) return { version, value, changedAt, note, omitted: isFieldList(omitted) ? omitted : undefined };
   throw new MalformedError(`the key ${key} does not hold settings written by quorate; delete it, or use another name`);
 }
 
@@ -394,11 +407,6 @@ class LastSeenCache {
       this.#report(error);
       return null;
     }
-  }
-
-  /** Makes `load` return these settings, without writing the cache. */
-  remember(text: string): void {
-    if (this.hasCache && text !== this.#savedText) this.#unsavedText = text;
   }
 
   /** Saves sequentially, and skips pending values that a newer value has superseded. */

@@ -45,6 +45,21 @@ describe('a barrier', () => {
     await owners.settled(Promise.all([barrier.wait(), barrier.wait()]));
   });
 
+  it('times out with the outcome `unknown` if the other party has counted this one and passed', async () => {
+    const owners = new Owners();
+    const slow = owners.open({ subscribe: async () => () => {} });
+    const waiting = new Barrier(slow, 'import', 2).wait({ timeoutMs: 500 }).catch((error: unknown) => error);
+    await owners.run(50);
+    await new Barrier(owners.open(), 'import', 2).wait();
+    expect(await owners.settled(waiting)).toMatchObject({ code: 'timeout', outcome: 'unknown' });
+  });
+
+  it('times out with the outcome `failed` if it has not sent its key', async () => {
+    const owners = new Owners();
+    const barrier = new Barrier(owners.open({ openSession: () => new Promise(() => {}) }), 'import', 2);
+    expect(await owners.rejection(barrier.wait({ timeoutMs: 50 }))).toMatchObject({ outcome: 'failed' });
+  });
+
   it('does not double-count a process that retries before the store expires its old session', async () => {
     const owners = new Owners();
     const client = owners.client();

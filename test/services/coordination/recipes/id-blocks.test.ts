@@ -99,10 +99,8 @@ describe('`IdBlocks` on an engine that may lose writes', () => {
     return { owners, store: open(owners) };
   }
 
-  it('logs a warning that mentions `unsafe: true`', () => {
-    const warnings: unknown[] = [];
-    new IdBlocks(open(new Owners()), 'orders', { log: (...said: unknown[]) => void warnings.push(said) });
-    expect(JSON.stringify(warnings)).toContain('unsafe: true');
+  it('refuses `first` without `unsafe`', () => {
+    expect(() => new IdBlocks(open(new Owners()), 'orders', { first: 1000 })).toThrow(/unsafe: true/);
   });
 
   it('starts at 1 with `unsafe: true`', async () => {
@@ -110,24 +108,15 @@ describe('`IdBlocks` on an engine that may lose writes', () => {
   });
 
   it.each([0, 1, 1000, 1e15])('counts consecutively across blocks from `first: %d`', async (first) => {
-    const ids = new IdBlocks((await openAtRealisticTime()).store, 'orders', { first, size: 1, log });
+    const ids = new IdBlocks((await openAtRealisticTime()).store, 'orders', { first, size: 1, unsafe: true });
     expect([await ids.next(), await ids.next(), await ids.next()]).toEqual([first, first + 1, first + 2]);
   });
 
-  it('ignores the `first` option if the stored counter is already clock-based', async () => {
-    const { owners, store } = await openAtRealisticTime();
-    await new IdBlocks(store, 'orders', { log }).take();
-    const ids = new IdBlocks(store, 'orders', { first: 1000, log });
-    const lost = await ids.take();
-    await store.delete('ids/orders');
-    await owners.run(10);
-    expect((await ids.take()).first).toBeGreaterThan(lost.last);
-  });
-
-  it('continues from an existing counter', async () => {
+  it('continues a counter with small ids only with `unsafe`', async () => {
     const { store } = await openAtRealisticTime();
     await store.put('ids/orders', '5001');
-    expect(await new IdBlocks(store, 'orders', { log }).next()).toBe(5001);
+    await expect(new IdBlocks(store, 'orders', { log }).next()).rejects.toMatchObject({ code: 'no-fencing' });
+    expect(await new IdBlocks(store, 'orders', { unsafe: true }).next()).toBe(5001);
   });
 
   it.each(['all', 'the last'])('issues unused ids to a new process after %s writes are lost', async (lost) => {
@@ -175,7 +164,7 @@ it('`IdBlocks` detects a lost block after responses arrived out of order', async
   await expect(blocks.take()).rejects.toMatchObject({ code: 'went-back' });
 });
 
-it('`IdBlocks` with an explicit `first` warns instead of jumping ahead after a restore', async () => {
+it('a new counter with an explicit `first` warns instead of jumping ahead in a restored store', async () => {
   const store = new Owners().open({
     name: 'quorate',
     list: async () => ({ entries: [], revision: BigInt(MIN_RESTORED_INDEX) }),
@@ -183,4 +172,16 @@ it('`IdBlocks` with an explicit `first` warns instead of jumping ahead after a r
   const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   expect(await new IdBlocks(store, 'orders', { first: 7, log }).next()).toBe(7);
   expect(JSON.stringify(log.warn.mock.calls)).toContain('restored from a backup');
+});
+
+it('after a restore, `IdBlocks` throws `went-back` until `first` is raised above the restored counter', async () => {
+  const owners = new Owners();
+  await new IdBlocks(owners.open(), 'orders', { first: 7 }).take();
+  const list = async (prefix: string) => ({
+    ...(await owners.client().list(prefix)),
+    revision: BigInt(MIN_RESTORED_INDEX),
+  });
+  const store = owners.open({ name: 'quorate', list });
+  await expect(new IdBlocks(store, 'orders', { first: 7 }).next()).rejects.toMatchObject({ code: 'went-back' });
+  expect(await new IdBlocks(store, 'orders', { first: 9000, log() {} }).next()).toBe(9000);
 });

@@ -5,7 +5,6 @@ import { followEndpoints } from '../../../../src/entries/balancer/layers.ts';
 import { memoryStore, Registry, unavailableError } from '../../../../src/entries/coordination.ts';
 import type { Endpoint } from '../../../../src/entries/health.ts';
 import { createStore } from '../../../../src/services/coordination/create-store.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 import { Owners } from '../owners.ts';
 
 /** Consumes `source` in the background, into the returned array. */
@@ -276,18 +275,14 @@ it('a registration is restored after each of ten outages', async () => {
   }
 });
 
-it.each([
-  ['0.0.0.0:80', 1],
-  ['[::]:80', 1],
-  [':::80', 1],
-  ['http://0.0.0.0', 1],
-  ['10.0.0.0:80', 0],
-  ['[::1]:80', 0],
-])('the address %s is registered with %i warnings', async (address, count) => {
-  const warnings = catchWarnings();
+it.each(['0.0.0.0:80', '[::]:80', ':::80', 'http://0.0.0.0'])('the wildcard address %s is refused', async (address) => {
   await using store = memoryStore();
-  await (await new Registry(store).register('api', { address })).deregister();
-  expect(warnings).toHaveLength(count);
+  await expect(new Registry(store).register('api', { address })).rejects.toMatchObject({ option: 'address' });
+});
+
+it.each(['10.0.0.0:80', '[::1]:80'])('the address %s is not taken for a wildcard', async (address) => {
+  await using store = memoryStore();
+  expect((await new Registry(store).register('api', { address })).instance).toMatchObject({ address });
 });
 
 describe('on a store whose watches merge changes, a server that deregisters', () => {

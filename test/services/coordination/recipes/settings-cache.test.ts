@@ -21,11 +21,12 @@ it('settings that were loaded from the cache are not written back to it', async 
   expect(save).not.toHaveBeenCalled();
 });
 
-it('during an outage, `get` returns the settings that this process last set', async () => {
-  const { settings, cut } = open({});
+it('`set` saves the new settings in the cache', async () => {
+  const save = vi.fn();
+  const { owners, settings } = open({ save });
   await settings.set('new');
-  cut();
-  expect((await settings.get()).value).toBe('new');
+  await owners.run(1);
+  expect(save).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('"new"'));
 });
 
 it('during an outage, `get` returns the latest settings even if they could not be cached', async () => {

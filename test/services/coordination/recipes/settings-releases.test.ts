@@ -1,5 +1,5 @@
-import { expect, it, vi } from 'vitest';
-import { memoryStore, Settings } from '../../../../src/entries/coordination.ts';
+import { describe, expect, it, vi } from 'vitest';
+import { memoryStore, Settings, type CoordinationStore } from '../../../../src/entries/coordination.ts';
 
 it('invalid settings from a newer release are reported once, and the last valid or cached value stays in use', async () => {
   const [store, onError] = [memoryStore(), vi.fn()];
@@ -55,4 +55,40 @@ it('`get` falls back to the settings that this process last read if newer settin
   await reader.get();
   await writer.set(-1);
   expect((await reader.get()).value).toBe(3);
+});
+
+describe('a field of `initial`', () => {
+  const older = { discount: 0, fees: { post: 5 } };
+  const newer = { discount: 0, shipping: 7, fees: { post: 5, courier: 9 } };
+  const open = (store: CoordinationStore, initial: object, options = {}) =>
+    new Settings<object>(store, 'shop', { initial, ...options });
+
+  it.each([{}, { check: Object.freeze }])('that a release adds has its initial value (%#)', async (options) => {
+    await using store = memoryStore();
+    await open(store, older).set({ discount: 10, fees: { post: 6 } });
+    const { value } = await open(store, newer, options).get();
+    expect(value).toEqual({ discount: 10, shipping: 7, fees: { post: 6, courier: 9 } });
+  });
+
+  it('gives way to a default of `check`', async () => {
+    await using store = memoryStore();
+    await open(store, older).set(older);
+    const check = (value: object) => ({ shipping: 0, ...value });
+    expect((await open(store, newer, { check }).get()).value).toMatchObject({ shipping: 0 });
+  });
+
+  it('that `set` has left out stays absent, also after an edit by an older release', async () => {
+    await using store = memoryStore();
+    await open(store, newer).set({ discount: 10, fees: {} });
+    await open(store, older).set({ discount: 20, fees: {} });
+    expect((await open(store, newer).get()).value).toEqual({ discount: 20, fees: {} });
+  });
+
+  it('has its initial value after a rollback to a version from before it existed', async () => {
+    await using store = memoryStore();
+    await open(store, older).set(older);
+    const settings = open(store, newer);
+    await settings.set({ discount: 10 });
+    expect([(await settings.rollback(1)).value, (await settings.get()).value]).toEqual([newer, newer]);
+  });
 });

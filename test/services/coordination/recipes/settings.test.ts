@@ -312,11 +312,12 @@ it.each([(limit: number) => limit * 1000, String])(
   },
 );
 
-it('settings without `check` warn once when the stored value lacks fields of `initial`', async () => {
+it('settings that 1.1.0 stored are read unchanged, with one warning if they lack fields of `initial`', async () => {
   const [store, log] = [new Owners().open(), vi.fn()];
-  await new Settings(store, 'shop', { initial: {} }).set({ fees: {}, tags: [] });
+  const value = { fees: {}, tags: [] };
+  await store.put('settings/shop/current', JSON.stringify({ version: 1, value, changedAt: 0, note: '' }));
   const settings = new Settings(store, 'shop', { initial: { limit: 1, fees: { post: 5 }, tags: ['a'] }, log });
-  await Promise.all([settings.get(), settings.get()]);
+  for (let read = 0; read < 2; read++) expect((await settings.get()).value).toEqual(value);
   expect(log.mock.calls).toEqual([
     ['warn', expect.stringContaining('without limit, fees.post, which'), expect.anything()],
   ]);
