@@ -46,7 +46,8 @@ async function restartLoad(): Promise<Load> {
 
 async function onOneMember(): Promise<Record<string, Load>> {
   const { url, options } = await newMember('loaded');
-  const app = closeAtEnd(await openApp(url, { ...options, state, sagas: [order] }));
+  const app = closeAtEnd(await openApp(url, { ...options, state }));
+  app.sagas.work([order]);
   await app.ready();
   setCounterReader(async () => ({ 'log entries': app.member!.node.status().lastIndex }));
   const [queue, stream] = [app.jobs.queue('mails'), app.streams.stream('sales')];
@@ -61,7 +62,8 @@ async function onOneMember(): Promise<Record<string, Load>> {
 }
 
 async function onPostgres(): Promise<Record<string, Load>> {
-  const app = closeAtEnd(await openApp(await durablePostgres(), { sagas: [order] }));
+  const app = closeAtEnd(await openApp(await durablePostgres()));
+  app.sagas.work([order]);
   return { 'run a saga': closedLoop(CALLERS, (number) => app.sagas.run(order, `order-${number}`)) };
 }
 
@@ -86,14 +88,14 @@ async function fromWeb(url: string): Promise<Record<string, Load>> {
 
 async function webAndMembers(): Promise<Record<string, Load>> {
   const url = `quorate://a=127.0.0.1:${await freePort()},b=127.0.0.1:${await freePort()},c=127.0.0.1:${await freePort()}`;
-  const open = (id: string) => openApp(url, { id, directory: join(scratchOfProcess().directory, id), sagas: [order] });
-  for (const member of await Promise.all(['a', 'b', 'c'].map(open))) closeAtEnd(member);
+  const open = (id: string) => openApp(url, { id, directory: join(scratchOfProcess().directory, id) });
+  for (const member of await Promise.all(['a', 'b', 'c'].map(open))) closeAtEnd(member).sagas.work([order]);
   return fromWeb(url);
 }
 
 async function webAndPostgres(): Promise<Record<string, Load>> {
   const url = await durablePostgres();
-  closeAtEnd(await openApp(url, { sagas: [order] }));
+  closeAtEnd(await openApp(url)).sagas.work([order]);
   return fromWeb(url);
 }
 

@@ -16,7 +16,8 @@ const order = saga('order', async (step, { item }: { item: string }) => {
 });
 
 const token = 'a-token-for-the-picture';
-await using app = await openApp('memory:', { sagas: [order], onError() {} });
+await using app = await openApp('memory:', { onError() {} });
+app.sagas.work([order]);
 await using inspection = await openInspection(app, { token });
 await app.sagas.start(order, 'order-1042', { item: 'desk lamp' });
 await app.sagas.send('order-1042', 'packed', 'parcel 17');

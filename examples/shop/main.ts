@@ -13,7 +13,7 @@ import { shopState, startShop } from './shop.ts';
 
 const { QUORATE_URL: url = 'memory:', ID: id, DATA: directory = `./data-${id}`, PORT = 8080, JOIN } = process.env;
 const state = /^(memory|quorate):/.test(url) ? shopState : undefined;
-const app = await openApp(url, { id, directory, join: JOIN === '1', state, stopOnSignals: true, exitOnFailure: true });
+const app = await openApp(url, { id, directory, join: JOIN === '1', state, exitOnFailure: true });
 const shop = await startShop(app, { charge: async () => true, mail: async (order) => console.log('mailed', order) });
 const web = createServer(fetchListener(httpHandler(rpcServer({ services: [shop] }))));
 web.listen(Number(PORT), '127.0.0.1', () => console.log(`the shop is at http://127.0.0.1:${PORT}`));

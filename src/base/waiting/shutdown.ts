@@ -37,17 +37,20 @@ interface StopHook extends LogOptions {
   readonly timeoutMs: number;
   readonly exitAfterMs: number | undefined;
   readonly report: Report;
+  /** Whether the program has not asked for this hook; see {@link stopBeforeDefaultExit}. */
+  readonly isImplicit?: boolean;
 }
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+const NOT_STOPPED = 'a part of the program did not stop';
 const EXIT_AFTER_MS = 30_000;
 const RESUME_EVERY_MS = 1000;
 /** How long the same signal counts as a copy. `npm start` forwards the signal that its process group has also received. */
 const COPY_WITHIN_MS = 1000;
 const DURATION_RANGE = { min: 0, max: Infinity, integer: false };
 
-/** The registered stop functions, in order of registration. */
-const hooks: StopHook[] = [];
+/** The registered stop functions, in the reverse of the order in which they run. */
+let hooks: StopHook[] = [];
 let isStopping = false;
 let stopped = Promise.resolve();
 /**
@@ -64,7 +67,7 @@ let recentSignal: NodeJS.Signals | undefined;
  * one at a time, in reverse order. Then the process exits, even as PID 1 in a container. A second signal ends it at
  * once, unless it repeats the first within a second, as when `npm start` forwards it.
  *
- * With an app, call `stopOnSignals(() => app.close())`: the app drains all its work before it closes its engine.
+ * An app closes by itself, after these parts. Call `stopOnSignals(() => app.close())` to choose its place in the order.
  *
  * If the program has its own handler for the signal, that handler runs once and may end the process. If it does so by
  * raising the signal again, as Nest does, the parts finish stopping first. A process that still runs 30 s
@@ -78,13 +81,27 @@ let recentSignal: NodeJS.Signals | undefined;
 export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions = {}): Cancel {
   checkOptionKeys('stopOnSignals', checkOptions('options', options), 'timeoutMs exitAfterMs onError log');
   const { exitAfterMs } = options;
-  const hook = {
+  return register({
     stop: checkFunction('stop', stop),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, DURATION_RANGE),
     exitAfterMs: exitAfterMs === undefined ? undefined : checkNumber('exitAfterMs', exitAfterMs, DURATION_RANGE),
     log: options.log,
-    report: reporter(options, 'a part of the program did not stop'),
-  };
+    report: reporter(options, NOT_STOPPED),
+  });
+}
+
+/**
+ * Like {@link stopOnSignals}, for a part that stops without being asked to. It does so only if the program has no
+ * handler of its own for the signal, so that the process would otherwise end at once. The part stops after those that
+ * the program has registered, which may still use it, and the process exits after `timeoutMs` even if it has not.
+ */
+export function stopBeforeDefaultExit(stop: () => unknown, options: ReportOptions & { timeoutMs: number }): Cancel {
+  const { timeoutMs, log } = options;
+  const report = reporter(options, NOT_STOPPED);
+  return register({ stop, timeoutMs, log, report, exitAfterMs: undefined, isImplicit: true });
+}
+
+function register(hook: StopHook): Cancel {
   // If several copies of this package are loaded, only one may handle the signals, or each would wait for the other to
   // end the process. So the listener exposes `addHook` under a shared symbol, and all copies register with the listener
   // that was installed first.
@@ -95,8 +112,10 @@ export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions
 }
 
 function addHook(hook: StopHook): Cancel {
+  hooks.splice(hook.isImplicit === true ? hooks.filter(({ isImplicit }) => isImplicit).length : hooks.length, 0, hook);
   // Prepend the listener, so that it can count `once` handlers before they remove themselves.
-  if (hooks.push(hook) === 1 && !isStopping) for (const signal of SIGNALS) process.prependListener(signal, onSignal);
+  for (const signal of SIGNALS)
+    if (!isStopping && !process.rawListeners(signal).includes(onSignal)) process.prependListener(signal, onSignal);
   return () => {
     if (hooks.includes(hook)) hooks.splice(hooks.indexOf(hook), 1);
     if (hooks.length === 0 && !isStopping) stopListening();
@@ -106,6 +125,12 @@ function addHook(hook: StopHook): Cancel {
 function onSignal(signal: NodeJS.Signals): void {
   const isOnlyHandler = process.listenerCount(signal) - countPassiveHandlers() <= 1;
   if (!isStopping) {
+    if (!isOnlyHandler) {
+      const explicit = hooks.filter(({ isImplicit }) => isImplicit !== true);
+      // Leave this signal to the program, whose handler may count the listeners or raise the signal again.
+      if (explicit.length === 0) return void process.off(signal, onSignal);
+      hooks = explicit;
+    }
     isStopping = true;
     recentSignal = signal;
     onDeadline(systemClock, COPY_WITHIN_MS, () => (recentSignal = undefined));
@@ -156,8 +181,9 @@ async function runHooks(): Promise<void> {
   const stopping: Promise<true>[] = [];
   for (let hook = hooks.pop(); hook !== undefined; hook = hooks.pop()) {
     const { timeoutMs, report } = hook;
-    stopping.push(runHook(hook));
-    const hasStopped = await waitAtMost({ clock: systemClock, timeoutMs }, stopping.at(-1)!);
+    const running = runHook(hook);
+    if (hook.isImplicit !== true) stopping.push(running);
+    const hasStopped = await waitAtMost({ clock: systemClock, timeoutMs }, running);
     if (hasStopped === undefined) report(new TimeoutError('its stop function', timeoutMs));
   }
   await Promise.all(stopping);

@@ -13,19 +13,10 @@ import type { Jobs } from '../jobs/jobs.ts';
 import type { Streams } from '../stream/streams.ts';
 import type { Coordinator } from '../transaction/coordinator/coordinator.ts';
 import type { CoordinatorOptions } from '../transaction/coordinator/options.ts';
-import type { AnySaga } from '../transaction/coordinator/saga.ts';
 import type { TransactionStore } from '../transaction/store/store.ts';
 
 /** The options of an app that do not depend on its engine. All parts report to `onError` and `log`. */
 export interface AppSettings extends ReportOptions {
-  /**
-   * Sagas to run as soon as the app opens. Not on Redis. A saga that fails on an uninitialized variable is retried and
-   * reported, for the first five minutes.
-   *
-   * @deprecated Use `app.sagas.work`, since these sagas may resume before the program has set up what they use.
-   * @defaultValue none
-   */
-  readonly sagas?: readonly AnySaga[] | undefined;
   /** Options of `app.sagas`, such as `maxRunning`. @defaultValue those of `openCoordinator` */
   readonly coordinator?: Omit<CoordinatorOptions, 'store' | 'transactions'>;
   /** The clock for backoff and timeouts. @defaultValue `systemClock` */

@@ -38,7 +38,7 @@ const partsByApp = /* @__PURE__ */ sharedWeakMap<object, AppParts>('partsByApp')
 /** The parts of an app, for inspection and metrics; `undefined` for any other object. */
 export const partsOf = (app: object): AppParts | undefined => partsByApp.get(app);
 
-/** Creates an app from the parts of an engine, and starts its sagas. @throws InvalidOptionError */
+/** Creates an app from the parts of an engine. @throws InvalidOptionError */
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): RunningApp<State> {
   const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
   let closing: Promise<void> | undefined;
@@ -47,15 +47,10 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     if (engine.transactions === undefined) throw sagasUnsupportedError();
     if (parts.isDrained === true) throw new ClosedError('the app');
     const options = { ...pickOptions(settings, COMMON_KEYS), ...settings.coordinator };
-    return openCoordinator({
-      ...options,
-      store: engine.transactions,
-      ...(settings.sagas && { transactions: settings.sagas }),
-    });
+    return openCoordinator({ ...options, store: engine.transactions });
   };
   engine.jobs.setDefaultAttempts(JOB_ATTEMPTS);
   engine.streams.setDefaultAttempts(RECORD_ATTEMPTS);
-  if (settings.sagas?.length) parts.coordinator = startSagas();
   const app: RunningApp<State> = {
     ...pickOptions(engine, 'store jobs streams database member cluster'),
     state: engine.state!,
@@ -74,9 +69,8 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     [Symbol.asyncDispose]: () => app.close(),
   };
   partsByApp.set(app, parts);
-  // Reading `app.sagas` starts the coordinator. Make the getter non-enumerable if it has not started, so that spreading
-  // the app does not trigger it.
-  return Object.defineProperty(app, 'sagas', { enumerable: parts.coordinator !== undefined });
+  // Reading `app.sagas` starts the coordinator. Make the getter non-enumerable, so that spreading the app does not.
+  return Object.defineProperty(app, 'sagas', { enumerable: false });
 }
 
 export function sagasUnsupportedError(): QuorateError {

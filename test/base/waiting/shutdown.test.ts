@@ -17,7 +17,7 @@ afterEach(() => {
 /** Mocks the process. The module stops only once, so each call loads a copy. */
 async function mockProcess() {
   const url = new URL(`../../../src/base/waiting/shutdown.ts?copy=${++copies}`, import.meta.url);
-  const { stopOnSignals } = (await import(url.href)) as typeof Shutdown;
+  const { stopOnSignals, stopBeforeDefaultExit } = (await import(url.href)) as typeof Shutdown;
   const clock = new VirtualClock();
   const events = new EventEmitter();
   for (const name of ['on', 'once', 'off', 'prependListener', 'listenerCount', 'rawListeners'] as const) {
@@ -38,7 +38,7 @@ async function mockProcess() {
   };
   const stopSlowly = () => new Promise<void>((resolve) => clock.after(STOP_MS, resolve));
   const terminate = () => events.emit('SIGTERM', 'SIGTERM');
-  return { stopOnSignals, events, exit, exitsWithin, stopSlowly, terminate };
+  return { stopOnSignals, stopBeforeDefaultExit, events, exit, exitsWithin, stopSlowly, terminate };
 }
 
 async function startShutdown(parts: readonly Shutdown.StopOnSignalsOptions[], listen: 'on' | 'once') {
@@ -184,4 +184,63 @@ it.each([
   await exitsWithin(1);
   events.emit('exit');
   expect(kill.mock.calls).toEqual(calls);
+});
+
+describe('a part that stops by default', () => {
+  const options = { timeoutMs: 5000, onError() {} };
+
+  it('stops before the process exits', async () => {
+    const { stopBeforeDefaultExit, terminate, exitsWithin, stopSlowly } = await mockProcess();
+    stopBeforeDefaultExit(stopSlowly, options);
+    terminate();
+    expect([await exitsWithin(STOP_MS - 1), await exitsWithin(1)]).toEqual([false, true]);
+  });
+
+  it('stops after the parts that the program has registered, even earlier ones', async () => {
+    const { stopOnSignals, stopBeforeDefaultExit, terminate, exitsWithin } = await mockProcess();
+    const stopped: string[] = [];
+    stopOnSignals(() => stopped.push('server'));
+    stopBeforeDefaultExit(() => stopped.push('app'), options);
+    terminate();
+    await exitsWithin(1);
+    expect(stopped).toEqual(['server', 'app']);
+  });
+
+  it('does not keep the process from exiting if it hangs', async () => {
+    const { stopBeforeDefaultExit, terminate, exitsWithin } = await mockProcess();
+    stopBeforeDefaultExit(() => new Promise(() => {}), options);
+    terminate();
+    expect(await exitsWithin(options.timeoutMs)).toBe(true);
+  });
+
+  it.each(['on', 'once'] as const)('leaves the signal to a handler that was added by `%s`', async (listen) => {
+    const { stopBeforeDefaultExit, events, terminate, exitsWithin } = await mockProcess();
+    const stop = vi.fn();
+    events[listen]('SIGTERM', () => {});
+    stopBeforeDefaultExit(stop, options);
+    terminate();
+    expect([await exitsWithin(60_000), stop.mock.calls]).toEqual([false, []]);
+    expect(events.listenerCount('SIGTERM')).toBe(listen === 'on' ? 1 : 0);
+  });
+
+  it('keeps running for a handler of the program while the registered parts stop', async () => {
+    const { stopOnSignals, stopBeforeDefaultExit, events, terminate, exitsWithin } = await mockProcess();
+    const [stopApp, stopServer] = [vi.fn(), vi.fn()];
+    events.on('SIGTERM', () => {});
+    stopBeforeDefaultExit(stopApp, options);
+    stopOnSignals(stopServer);
+    terminate();
+    await exitsWithin(1000);
+    expect([stopApp.mock.calls.length, stopServer.mock.calls.length]).toEqual([0, 1]);
+  });
+
+  it('stops on SIGTERM if the program handles only SIGINT', async () => {
+    const { stopBeforeDefaultExit, events, terminate, exitsWithin } = await mockProcess();
+    const stop = vi.fn();
+    events.on('SIGINT', () => {});
+    stopBeforeDefaultExit(stop, options);
+    events.emit('SIGINT', 'SIGINT');
+    terminate();
+    expect([await exitsWithin(1), stop.mock.calls.length]).toEqual([true, 1]);
+  });
 });

@@ -3,7 +3,7 @@ import type { App } from '../../../src/entries/app.ts';
 import { Mutex } from '../../../src/entries/coordination.ts';
 import { saga } from '../../../src/entries/transaction.ts';
 
-export const doubling = saga('doubling', async (step, count: number) => {
+const doubling = saga('doubling', async (step, count: number) => {
   const added = Number(await step.event('more', { timeoutMs: 60_000 }));
   return step('double', () => 2 * count + added, { undo() {} });
 });
@@ -34,6 +34,7 @@ export async function expectSharedParts(one: App, other: App): Promise<void> {
  * statements are batched.
  */
 export async function expectSharedSagas(one: App, other: App): Promise<void> {
+  one.sagas.work([doubling]);
   const results = [1, 2, 3, 4, 5].map(async (count) => {
     await one.sagas.start(doubling, `t${count}`, count);
     await other.sagas.send(`t${count}`, 'more', 10);
@@ -42,5 +43,5 @@ export async function expectSharedSagas(one: App, other: App): Promise<void> {
   expect(await Promise.all(results)).toEqual([12, 14, 16, 18, 20]);
 }
 
-/** Options for an app that runs the `doubling` saga and polls often. */
-export const SAGA_OPTIONS = { sagas: [doubling], coordinator: { pollMs: 20 }, pollMs: 20 };
+/** Options for an app that polls often. */
+export const SAGA_OPTIONS = { coordinator: { pollMs: 20 }, pollMs: 20 };

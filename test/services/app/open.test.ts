@@ -8,7 +8,7 @@ import { partsOf } from '../../../src/services/app/create-app.ts';
 import { readAppUrl } from '../../../src/services/app/node/location.ts';
 import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
-import { doubling, expectSharedParts, expectSharedSagas, RULE, SAGA_OPTIONS } from './all-parts.ts';
+import { expectSharedParts, expectSharedSagas, RULE, SAGA_OPTIONS } from './all-parts.ts';
 
 const state = defineState({ stock: counter() }, { restock: ({ stock }, count: number) => stock.add(count) });
 const SECRET = 'sixteen-bytes-or-more';
@@ -122,11 +122,17 @@ describe('the parts of an app', () => {
       await expect(call()).rejects.toMatchObject({ code: 'closed' });
   });
 
-  it('the saga coordinator is created eagerly only if sagas are configured', async () => {
-    await using without = await openApp('memory:');
-    await using running = await openApp('memory:', SAGA_OPTIONS);
-    expect(partsOf(running)!.coordinator).toBeDefined();
-    expect([{ ...without }.sagas, { ...running }.sagas]).toEqual([undefined, running.sagas]);
+  it('spreading an app does not start the saga coordinator', async () => {
+    await using app = await openApp('memory:');
+    expect([{ ...app }.sagas, partsOf(app)!.coordinator]).toEqual([undefined, undefined]);
+  });
+
+  it('listens for SIGTERM by default, until it is closed', async () => {
+    const before = process.listenerCount('SIGTERM');
+    const app = await openApp('memory:');
+    const during = process.listenerCount('SIGTERM');
+    await app.close();
+    expect([during, process.listenerCount('SIGTERM')]).toEqual([before + 1, before]);
   });
 
   it('a rate limiter in memory keeps the debt of an idle key for several windows', async () => {
@@ -157,9 +163,7 @@ it.each<[string, object, string]>([
   ['sqlite:DIR/a.db', { encryption: {} }, 'option encryption'],
   ['sqlite:DIR/a.db', { tls: true }, 'tls=true'],
   ['sqlite:DIR/a.db', { poolSize: 3 }, 'poolSize is 3'],
-  ['sqlite:DIR/a.db', { sagas: doubling }, 'an array of sagas'],
   ['sqlite:DIR/missing/a.db', {}, 'create its directory'],
-  ['redis://HOST', { sagas: [doubling] }, 'Redis cannot keep sagas'],
   ['redis://HOST', { state }, 'option state'],
   ['quorate://a=HOST', { id: 'b' }, 'a member in the URL (a)'],
   ['quorate://a=HOST', { id: 'a', directory: undefined }, 'directory is undefined'],

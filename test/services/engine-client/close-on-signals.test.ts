@@ -1,14 +1,16 @@
 import { expect, it, vi } from 'vitest';
 import { closeOnSignals } from '../../../src/services/engine-client/node/close-on-signals.ts';
 
-it('`closeOnSignals` installs signal handlers only with `stopOnSignals`, and removes them on close', async () => {
+it.each([
+  [undefined, 1],
+  [true, 1],
+  [false, 0],
+])('with `stopOnSignals: %s`, a part adds %i signal listeners until it closes', async (stopOnSignals, added) => {
   const before = process.listenerCount('SIGTERM');
   const close = vi.fn(async () => {});
-  closeOnSignals({ close }, {});
-  const part = closeOnSignals({ close }, { stopOnSignals: true });
+  const part = closeOnSignals({ close }, stopOnSignals === undefined ? {} : { stopOnSignals });
   const during = process.listenerCount('SIGTERM');
   await part.close();
-  expect(during).toBeGreaterThan(0);
-  expect(process.listenerCount('SIGTERM')).toBe(before);
+  expect([during, process.listenerCount('SIGTERM')]).toEqual([before + added, before]);
   expect(close).toHaveBeenCalledOnce();
 });

@@ -22,7 +22,8 @@ function reader(parts: Inspected, options?: InspectOptions) {
 const namesIn = (status: string): string => Object.keys((JSON.parse(status) as { parts: object }).parts).join(' ');
 
 it('`inspect` shows each component of an app once, with its metrics', async () => {
-  const app = await open({ state: defineState({ sold: counter() }, {}), sagas: [saga('order', async () => {})] });
+  const app = await open({ state: defineState({ sold: counter() }, {}) });
+  app.sagas.work([saga('order', async () => {})]);
   await app.jobs.queue('mails').add(1);
   const inspection = await openInspection(app);
   onTestFinished(() => inspection.close());

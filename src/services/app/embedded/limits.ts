@@ -33,10 +33,7 @@ const collections = {
    */
   byTime: /* @__PURE__ */ orderedMap<[fullAt: number, key: string], true>(),
   bytes: /* @__PURE__ */ counter(),
-  /**
-   * The bytes used by each limiter. Compatibility: stale after a rolling upgrade, since a leader running quorate 0.3
-   * does not update them.
-   */
+  /** The bytes used by each limiter. Stored format: it lacks the keys that release 0.3 wrote, until they expire. */
   bytesByName: /* @__PURE__ */ orderedMap<string, number>(),
 };
 

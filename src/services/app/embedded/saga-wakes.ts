@@ -1,8 +1,7 @@
 /*
  * A wake is a notification that a saga has changed, so that a coordinator can react before its next poll. In an
  * embedded app, the command that changes a saga also adds the wake to a ring buffer in the replicated state, which
- * coordinators watch. Compatibility: a leader that runs quorate 0.4 does not write to the buffer, so coordinators must
- * then poll.
+ * coordinators watch.
  */
 import type { Clock } from '../../../base/core/clock.ts';
 import { backOffMs, sleepInBackground } from '../../../base/waiting/index.ts';
@@ -63,8 +62,7 @@ export function embeddedWakes(part: PartClient<typeof wakesState>, clock: Clock,
           await sleepInBackground(clock, BATCH_DELAY_MS, signal);
         }
       } catch {
-        // Safe to ignore: coordinators also poll, and report an outage themselves. Compatibility: older members lack
-        // these queries.
+        // Safe to ignore: coordinators also poll, and report an outage themselves.
       }
       if (!signal.aborted) await sleepInBackground(clock, backOffMs(BACKOFF, ++failures, random), signal);
     }

@@ -2,9 +2,7 @@
  * The saga state of an embedded app keeps within a memory quota by compacting finished sagas. Compacting a saga drops
  * its bulky data, but keeps its id and outcome. These collections track the quota.
  *
- * Compatibility: during a rolling upgrade, a leader running quorate 0.3 updates only `sagaBytes`, so the others may
- * have stale or missing entries. A compacted saga stays in `rows` (all sagas) and `ended` (finished sagas by end time),
- * and counts towards `sagaBytes`, so that such a leader still deletes it on time.
+ * A compacted saga stays in `rows` (all sagas) and `ended` (finished sagas by end time), and counts towards `sagaBytes`.
  */
 import { sum } from '../../../base/core/arithmetic.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
@@ -47,7 +45,6 @@ type Sagas = CommandState<Collections>;
 
 /**
  * A finished saga is compacted in two stages: first its step results are dropped, then its input and event values.
- * Compatibility: those go last, because version 0.3 needs them to deduplicate a repeated `run` or `send`.
  */
 const [STEPS, PAYLOADS] = [0, 1];
 
@@ -62,9 +59,6 @@ const ENDED_ROW_BYTES = 160;
 
 /** The maximum number of entries that one command adds or removes when it repairs a stale `compactable` index. */
 const BATCH_SIZE = 250;
-
-/** While the `compactable` index is stale, the freeable bytes are estimated from a sample of this many sagas. */
-const SAMPLE_SIZE = 200;
 
 const REMEDY =
   'finish or abort open sagas, lower keepMs of the option coordinator, use smaller inputs and results, or raise maxBytes';
@@ -94,49 +88,30 @@ export function sagasState(maxBytes: number): AnyState {
       clean(state, olderThanMs: number, limit: number): number {
         const count = commands.clean(state, olderThanMs, limit);
         unindexDeleted(state, count + BATCH_SIZE);
+        repairIndex(state);
         return count;
       },
     },
     {
       ...queries,
       ...wakesState.queries,
+      cleanable: (state, olderThanMs: number): boolean => queries.cleanable(state, olderThanMs) || isIndexStale(state),
       usage(state): Usage {
-        const used = Math.max(usedBytes(state) - freeableBytes(state), state.ended.size * ENDED_ROW_BYTES);
+        const used = Math.max(usedBytes(state) - state.compactableBytes.value, state.ended.size * ENDED_ROW_BYTES);
         return { resource: 'sagas', used, limit: maxBytes, remedy: REMEDY };
       },
     },
   );
 }
 
-/**
- * The bytes that compaction would free. Compatibility: if a leader running quorate 0.3 has left the index stale, they
- * are estimated from a sample.
- */
-function freeableBytes(state: QueryState<Collections>): number {
-  const { compactable, ended, indexedUntil } = state;
+/** Stored format: whether `repairIndex` has work left. */
+function isIndexStale({ compactable, ended, indexedUntil }: QueryState<Collections>): boolean {
   const [unindexed] = ended.keys({ from: timeKey(indexedUntil.value + 1, '') });
-  const isStale = [STEPS, PAYLOADS].some((stage) => {
+  const hasDeleted = (stage: number): boolean => {
     const [key] = compactable.keys({ prefix: [stage] });
     return key !== undefined && !ended.has(key[1]);
-  });
-  if (unindexed === undefined && !isStale) return state.compactableBytes.value;
-  const ids = sampleEnded(state);
-  const bytes = ids.reduce(
-    (sum, id) => sum + planCompaction(state, id, STEPS).bytes + planCompaction(state, id, PAYLOADS).bytes,
-    0,
-  );
-  return Math.floor((bytes * ended.size) / Math.max(ids.length, 1));
-}
-
-/** The ids of finished sagas, spread evenly over time. */
-function sampleEnded({ ended, rows }: QueryState<Collections>): string[] {
-  if (ended.size <= SAMPLE_SIZE) return [...ended.values()];
-  const [[first], [last]] = [ended.values(), ended.values({ reverse: true })];
-  const [start, end] = [rows.get(first!)!.at, rows.get(last!)!.at];
-  return Array.from({ length: SAMPLE_SIZE }, (_, index) => {
-    const [id] = ended.values({ from: timeKey(Math.floor(start + ((end - start) * index) / SAMPLE_SIZE), '') });
-    return id!;
-  });
+  };
+  return unindexed !== undefined || [STEPS, PAYLOADS].some(hasDeleted);
 }
 
 function usedBytes({ sagaBytes, ended }: QueryState<Collections>): number {
@@ -165,7 +140,7 @@ function ensureCapacity(state: Sagas, { name, input }: NewTransaction, maxBytes:
   throw new QuorateError('store-full', `open and finished sagas fill their ${maxBytes} bytes; ${REMEDY}`);
 }
 
-/** Compatibility: indexes the sagas that ended under a leader of version 0.3, and unindexes those that it deleted. */
+/** Stored format: release 0.3 kept no index. Indexes a batch of the sagas that it finished, and unindexes deleted ones. */
 function repairIndex(state: Sagas): void {
   const { ended, rows, indexedUntil, context } = state;
   let until = context.time;

@@ -1,10 +1,10 @@
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
 import { checkOptions, checkOptionKeys } from '../../../base/core/options.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
 import type { App, AppEngine, RunningApp } from '../app.ts';
-import { createApp, sagasUnsupportedError } from '../create-app.ts';
+import { createApp } from '../create-app.ts';
 import { waitForServer } from './wait-for-server.ts';
 import { APP_KEYS, type AppOptions, type DatabaseAppOptions } from './options.ts';
 import {
@@ -53,7 +53,7 @@ export function openApp(
  *   or `redis://`. The command line reads the same URL from `QUORATE_URL`. `undefined` is refused.
  * @throws QuorateError with code `invalid-option` for an invalid URL, or for members on non-loopback addresses without
  *   `secret` or `tls`
- * @throws QuorateError with code `not-supported` for a `state` on an external database, or `sagas` on Redis
+ * @throws QuorateError with code `not-supported` for a `state` on an external database
  * @throws QuorateError with code `missing-package`, `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  * @throws whatever `openMember` throws, such as `journal-mismatch` for a directory that another function, such as
  *   `openStore`, created
@@ -71,8 +71,6 @@ export async function openApp<State extends AnyState>(
   const location = isDatabase ? parseDatabaseLocation(target as Database, prefix) : await readAppUrl(target);
   if (isDatabase) checkOptionKeys('openApp', options, `${APP_KEYS} prefix`);
   else checkOptionKeys('openApp', options as AppOptions<State>, APP_KEYS);
-  const { sagas = [] } = options;
-  if (!Array.isArray(sagas)) throw new InvalidOptionError('sagas', sagas, 'an array of sagas, such as [checkout]');
   const open = (): Promise<AppEngine> => openEngine(location, options);
   const engine = await (isDatabase || 'url' in location ? waitForServer(options, open) : open());
   try {
@@ -113,5 +111,4 @@ function refuseUnsupported(location: ServerLocation | DatabaseLocation, options:
   for (const [option, remedy] of Object.entries(remedies))
     if (options[option as keyof typeof remedies])
       throw new QuorateError('not-supported', `an app on ${name} cannot take the option ${option}; ${remedy}`);
-  if (location.engine === 'redis' && options.sagas?.length) throw sagasUnsupportedError();
 }

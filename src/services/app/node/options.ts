@@ -39,7 +39,11 @@ export interface AppOptions<State extends AnyState = AnyState>
    * @defaultValue 10
    */
   readonly poolSize?: number;
-  /** Whether SIGINT and SIGTERM close the app before they end the process. @defaultValue `false` */
+  /**
+   * Whether SIGINT and SIGTERM close the app before they end the process.
+   *
+   * @defaultValue they do, unless the program has its own handler for the signal
+   */
   readonly stopOnSignals?: boolean;
 }
 
@@ -59,7 +63,7 @@ export interface DatabaseAppOptions
  * The option names of `openApp`. They are written out, because importing a member's option names would load Raft on
  * every engine. The compiler reports a missing name.
  */
-export const APP_KEYS = `state sagas coordinator poolSize maxBytes maxKeys segmentBytes onWarning revertTo
+export const APP_KEYS = `state coordinator poolSize maxBytes maxKeys segmentBytes onWarning revertTo
   timeoutMs pollMs cluster keepAliveMs tls codec codecs maxFrameBytes maxQueuedBytes maxConnections
   handshakeTimeoutMs silenceTimeoutMs pingIntervalMs reconnectMinMs reconnectMaxMs closeGraceMs secret
   onConnectionProblem onError log callTimeoutMs maxWatches clock random newCluster

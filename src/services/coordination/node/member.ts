@@ -1,5 +1,4 @@
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
 import {
@@ -9,6 +8,7 @@ import {
   type MemberOptions,
 } from '../../../replication/state/node/member.ts';
 import type { InStatefulSet } from '../../../replication/state/node/stateful-set.ts';
+import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
 import { toStoreClient, type StoreClient } from '../embedded/client.ts';
 import { GROUP, logLimits, openStoreMember, type StoreMember, type WithoutState } from '../embedded/replica.ts';
 import type { StoreLimits } from '../embedded/quota.ts';
@@ -22,6 +22,7 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & 
  * Opens a member that hosts a replicated store: listens on TCP, keeps its journal in files, and serves clients. It can
  * also run as the only member, for development.
  *
+ * - Without `stopOnSignals`, SIGINT and SIGTERM close the store unless the program has its own handler for the signal.
  * - The default quota grows. With `openStore`, it starts at a quarter of the heap, and is never below the current size.
  *   Beyond that, the member warns and raises it, up to 2 GiB, while the process uses less than three quarters of its
  *   heap. Leases and old values may use free heap too. An explicit `maxBytes` is fixed. `openStoreReplica` cannot
@@ -36,16 +37,13 @@ export type OpenStoreOptions = WithoutState<MemberOptions<typeof storeState>> & 
 export async function openStore(options: OpenStoreOptions | InStatefulSet<OpenStoreOptions>): Promise<StoreMember> {
   checkOptionKeys('openStore', options, `${MEMBER_KEYS} maxBytes`);
   const optionsWithLimit = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
-  const { stopOnSignals: stopsOnSignals, ...memberOptions } = pickMemberOptions(options);
+  const memberOptions = { ...pickMemberOptions(options), stopOnSignals: false };
   const store = await openStoreMember(
     optionsWithLimit,
     (settings) => openMember({ ...memberOptions, ...logLimits(optionsWithLimit), ...settings }),
     optionsWithLimit.maxBytes === options.maxBytes ? undefined : createHeapMeter(),
   );
-  if (stopsOnSignals !== true) return store;
-  const removeSignalHandlers = stopOnSignals(() => store.close(), pickOptions(options, 'onError log'));
-  const close = store.close.bind(store);
-  return Object.assign(store, { close: () => close().finally(removeSignalHandlers) });
+  return closeOnSignals(store, options);
 }
 
 /** Options of {@link connectStore}: the options of `connect`, except `state`. */

@@ -1,6 +1,6 @@
 import { pickOptions } from '../../../base/core/options.ts';
 import type { ReportOptions } from '../../../base/core/report.ts';
-import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
+import { stopBeforeDefaultExit, stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import type { Part } from '../link.ts';
 
 /**
@@ -8,13 +8,14 @@ import type { Part } from '../link.ts';
  */
 const STOP_WITHIN_MS = 30_000;
 
-/** Closes `resource` on SIGINT and SIGTERM, if `stopOnSignals` is set. */
+/** Closes `resource` on SIGINT and SIGTERM. Without `stopOnSignals`, a program's own handler takes precedence. */
 export function closeOnSignals<Resource extends Part>(
   resource: Resource,
   options: ReportOptions & { readonly stopOnSignals?: boolean },
 ): Resource {
-  if (options.stopOnSignals !== true) return resource;
+  if (options.stopOnSignals === false) return resource;
   const close = resource.close.bind(resource);
-  const release = stopOnSignals(close, { ...pickOptions(options, 'onError log'), timeoutMs: STOP_WITHIN_MS });
+  const register = options.stopOnSignals === true ? stopOnSignals : stopBeforeDefaultExit;
+  const release = register(close, { ...pickOptions(options, 'onError log'), timeoutMs: STOP_WITHIN_MS });
   return Object.assign(resource, { close: () => close().finally(release) });
 }

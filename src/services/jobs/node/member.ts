@@ -22,14 +22,18 @@ export type OpenJobsOptions = WithoutState<MemberOptions> & JobsOptions & JobsLi
 
 /** Options of {@link connectJobs}: the options of `Jobs`, and those of `connect` except `state`. */
 export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsOptions {
-  /** Whether SIGINT and SIGTERM drain the workers before they end the process. @defaultValue `false` */
+  /**
+   * Whether SIGINT and SIGTERM drain the workers before they end the process.
+   *
+   * @defaultValue they do, unless the program has its own handler for the signal
+   */
   readonly stopOnSignals?: boolean;
 }
 
 /**
  * Opens job queues that need no external server: this process listens on TCP, keeps a journal in files, and serves
- * clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
- * `stopOnSignals`, workers drain before the member stops.
+ * clients. It can also run as the only member. A cluster of three members survives the loss of any one. On SIGINT
+ * and SIGTERM, workers drain before the member stops; see `stopOnSignals` of `ConnectJobsOptions`.
  *
  * At `maxBytes`, `add` evicts the oldest done jobs. It evicts cancelled jobs instead once they make up three quarters
  * of the done and cancelled jobs.

@@ -28,14 +28,18 @@ export type OpenStreamsOptions = WithoutState<MemberOptions> & StreamsOptions & 
 
 /** Options of {@link connectStreams}: the options of `Streams`, and those of `connect` except `state`. */
 export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, StreamsOptions {
-  /** Whether SIGINT and SIGTERM drain the consumers before they end the process. @defaultValue `false` */
+  /**
+   * Whether SIGINT and SIGTERM drain the consumers before they end the process.
+   *
+   * @defaultValue they do, unless the program has its own handler for the signal
+   */
   readonly stopOnSignals?: boolean;
 }
 
 /**
  * Opens streams that need no server: this process listens on TCP, keeps a journal and the records in a directory, and
- * serves clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
- * `stopOnSignals`, consumers drain before the member stops.
+ * serves clients. It can also run as the only member. A cluster of three members survives the loss of any one. On SIGINT
+ * and SIGTERM, consumers drain before the member stops; see `stopOnSignals` of `ConnectStreamsOptions`.
  *
  * A member holds up to 32 MB of recent ids, 50 to 100 bytes for each key, and an index of about 0.4 MB for each GB of
  * records. It keeps up to 128 segment files open, and reads none of them at startup.

@@ -1,5 +1,5 @@
 /*
- * Compatibility: sagas that are listed in the options `sagas` and `transactions` resume at once, perhaps before the
+ * Compatibility: sagas that are listed in the option `transactions` resume at once, perhaps before the
  * program has initialized the variables that they use. So during startup, errors that suggest an uninitialized variable
  * are retried. A real bug still aborts its saga, only later. `Coordinator.work` needs none of this, so do not extend
  * it.

@@ -197,17 +197,13 @@ export class SimulatedMember implements Member {
   async #open(incarnation: Incarnation, state: AnyState): Promise<void> {
     const { id } = this;
     const { owner: simProcess, transport } = incarnation;
-    const options: TestAppOptions = this.#world.settings.options;
     const sql = this.#world.database?.connect(simProcess, id);
     const host = { id, transport, ...(sql && { pool: sql.pool }) };
     const program = checkOptions('the result of program', this.#program(host), 'an object with start');
     checkFunction('start of the program', program.start);
     const settings = createAppSettings(simProcess, id);
     const engine = sql?.engine ?? (await this.#openReplica(incarnation, state, settings));
-    const app = (incarnation.app = createSimulatedApp(simProcess, engine, {
-      ...settings,
-      sagas: program.sagas ?? options.sagas,
-    }));
+    const app = (incarnation.app = createSimulatedApp(simProcess, engine, settings));
     observeWrites(app, simProcess, state);
     this.#supervise(incarnation, () => program.start(app, host)).catch((error: unknown) => this.#world.fail(id, error));
   }

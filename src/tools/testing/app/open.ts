@@ -17,7 +17,7 @@ import { onTestTimeout } from './test-timeout.ts';
 import { AppWorld } from './world.ts';
 import '../../../services/app/embedded/add-job-type.ts';
 
-const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state sagas program database sqlFaults` as const;
+const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state program database sqlFaults` as const;
 
 /**
  * Runs an application in several simulated processes that share an in-process database, each with the real SQL engine.

@@ -17,7 +17,7 @@ export interface TestHost {
 }
 
 /** What one simulated process runs. */
-export interface TestProgram<State extends AnyState = AnyState, Result = unknown> extends Pick<AppSettings, 'sagas'> {
+export interface TestProgram<State extends AnyState = AnyState, Result = unknown> {
   /**
    * Starts workers, consumers and servers, and returns. If it rejects with a temporary error, such as a timeout, the
    * process restarts. Any other error fails the test.
@@ -29,18 +29,13 @@ export interface TestProgram<State extends AnyState = AnyState, Result = unknown
 export interface TestAppOptions<State extends AnyState = AnyState, Result = unknown>
   extends
     Omit<TestClusterOptions, 'openNode'>,
-    Pick<AppSettings, 'sagas' | 'coordinator'>,
+    Pick<AppSettings, 'coordinator'>,
     Omit<MemberSettings, 'onWarning' | 'revertTo'> {
   /** What `defineState` returned. @defaultValue none */
   readonly state?: State;
   /** How often idle workers and consumers look for work, in milliseconds. @defaultValue that of `openApp` */
   readonly pollMs?: number;
-  /**
-   * Creates the program each time a process starts. It gives each process its own option `sagas`. A program that calls
-   * `app.sagas.work` needs only `main`.
-   *
-   * @defaultValue `main`, with the option `sagas`
-   */
+  /** Creates the program each time a process starts, before its app opens. @defaultValue `main` */
   readonly program?: (host: TestHost) => TestProgram<State, Result>;
 }
 

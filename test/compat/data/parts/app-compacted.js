@@ -9,7 +9,7 @@ const order = saga('order', async (step) => {
   await step.event('paid');
   return step('charge', () => crypto.randomUUID());
 });
-const OPTIONS = { sagas: [order], coordinator: { keepMs: KEEP_MS }, maxBytes: 48_000, log() {} };
+const OPTIONS = { coordinator: { keepMs: KEEP_MS }, maxBytes: 48_000, log() {} };
 const large = (id) => id.padEnd(800, '.');
 const allow = (app) => app.rateLimiter('once', { limit: 1, windowMs: KEEP_MS, timeoutMs: 60_000 }).allow('ann');
 
@@ -32,6 +32,7 @@ async function overfill({ sagas, jobs }, prefix) {
 export async function make(folder) {
   const engine = startEmbedded();
   const app = await engine.open(OPTIONS);
+  app.sagas.work([order]);
   const reminders = app.jobs.queue('reminders');
   const error = Object.assign(new FinalError('no such address'), { stack: 'at send (mails.js:1:1)' });
   reminders.work(() => Promise.reject(error), { onError() {} });
@@ -59,6 +60,7 @@ export async function check(folder, { results }) {
   const engine = startEmbedded();
   engine.load(folder);
   const app = await engine.open(OPTIONS);
+  app.sagas.work([order]);
   holds(await app.jobs.queue('reminders').get('failed'), { state: 'dead' }, 'the failed job, which is never evicted');
   same(await allow(app), false, 'a call beyond the rate limit');
   await overfill(app, 'second');

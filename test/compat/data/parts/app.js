@@ -1,8 +1,7 @@
 // The directory of a killed app: one snapshot of all services, followed by log entries for each.
 import { join } from 'node:path';
-import { openApp } from 'quorate/app';
 import { defineState } from 'quorate/state';
-import { checkApp, makeApp, SAGA_OPTIONS } from './support/app.js';
+import { checkApp, makeApp, openWithSagas } from './support/app.js';
 import { checkJobs, makeJobs } from './support/jobs.js';
 import { checkRecipes, makeRecipes } from './support/recipes.js';
 import { fill, SHOP } from './support/shop.js';
@@ -15,7 +14,7 @@ const state = defineState(SHOP.collections, { ...SHOP.commands, bill }, SHOP.que
 
 async function open(directory) {
   const options = { id: 'a', listen: { host: '127.0.0.1', port: 0 }, directory, state };
-  const app = await openApp('quorate://a=127.0.0.1:4122', { ...options, ...SAGA_OPTIONS });
+  const app = await openWithSagas('quorate://a=127.0.0.1:4122', options);
   await app.ready();
   return app;
 }

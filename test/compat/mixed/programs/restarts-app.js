@@ -29,9 +29,10 @@ const booking = saga('booking', async (step, round) => {
 const sagas = url.startsWith('redis:') ? [] : [order, subscription, booking];
 const app = await openApp(url, {
   timeoutMs,
-  ...(sagas.length > 0 && { sagas, coordinator: { leaseMs: LEASE_MS } }),
+  ...(sagas.length > 0 && { coordinator: { leaseMs: LEASE_MS } }),
   ...(url.startsWith('quorate:') && { id, directory, snapshotEveryEntries: 50, trailingEntries: 10 }),
 });
+if (sagas.length > 0) app.sagas.work(sagas);
 process.once('SIGTERM', () => app.close().then(() => process.exit(0)));
 
 const note = (kind, value) => appendFileSync(trace, `${kind} ${value}\n`);

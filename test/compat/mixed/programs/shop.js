@@ -19,5 +19,8 @@ export const order = saga(
   { timeoutMs: Infinity },
 );
 
-export const openShop = (options) =>
-  openApp(url, { timeoutMs, ...(hasState && { state, secret }), ...(hasSagas && { sagas: [order] }), ...options });
+export async function openShop(options) {
+  const app = await openApp(url, { timeoutMs, ...(hasState && { state, secret }), ...options });
+  if (hasSagas) app.sagas.work([order]);
+  return app;
+}

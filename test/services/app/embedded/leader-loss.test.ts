@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Mutex } from '../../../../src/entries/coordination.ts';
+import { Barrier, Mutex } from '../../../../src/entries/coordination.ts';
 import { defineState, queue } from '../../../../src/entries/state.ts';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import { openCoordinator, saga } from '../../../../src/entries/transaction.ts';
@@ -43,28 +43,49 @@ describe.each(['client', 'follower'])('concurrent calls of a %s', (caller) => {
   );
 });
 
-it.each(['sagas.run', 'stream.append', 'queue.result', 'watch'] as const)(
-  'a pending `%s` rejects with `closed` when its member fails',
-  (call) =>
-    inCluster('a', async (cluster) => {
-      const journal = new MemoryJournal();
-      const a = await cluster.start('a', { journal, state: notes });
-      a.member.node.on('failed', () => {});
-      await writeToAll(a, 'first');
-      await using sagas = openCoordinator({ store: a.transactions, clock: cluster.clock, onError() {} });
-      const waits = saga('waits', (step) => step.sleep('pause', 3_600_000));
-      sagas.work([waits]);
-      const mails = a.jobs.queue('mails');
-      const calls = {
-        'sagas.run': () => sagas.run(waits, 'one'),
-        'stream.append': () => cluster.sleep(1001).then(() => a.streams.stream('sales').append({ data: 'x' })),
-        'queue.result': async () => mails.result((await mails.add('x')).id),
-        watch: () => Array.fromAsync(a.member.watch('list', [])),
-      };
-      const pending = calls[call]().catch((error: unknown) => error);
-      await cluster.sleep(1000);
-      vi.spyOn(journal, 'append').mockRejectedValue(new Error('the disk is broken'));
-      await a.state.add(1).catch(() => {});
-      expect(await Promise.race([pending, cluster.sleep(5000)])).toMatchObject({ code: 'closed' });
-    })(),
+const WAITS = [
+  'sagas.run',
+  'sagas.result',
+  'queue.result',
+  'watch',
+  'store.watch',
+  'mutex.lock',
+  'barrier.wait',
+] as const;
+/** A failed member passes these on to another leader, if there is one. */
+const REQUESTS = ['sagas.start', 'stream.append', 'stream.read', 'queue.add'] as const;
+
+it.each([
+  ...[...WAITS, ...REQUESTS].map((call) => [call, 'a'] as const),
+  ...WAITS.map((call) => [call, 'abc'] as const),
+])('a pending `%s` rejects with `closed` when its member fails, in the cluster %s', (call, ids) =>
+  inCluster(ids, async (cluster) => {
+    const journal = new MemoryJournal();
+    const others = Array.from(ids.slice(1), (id) => cluster.start(id, { state: notes }));
+    const [a] = await Promise.all([cluster.start('a', { journal, state: notes }), ...others]);
+    a.member.node.on('failed', () => {});
+    await writeToAll(a, 'first');
+    await using sagas = openCoordinator({ store: a.transactions, clock: cluster.clock, onError() {} });
+    const waits = saga('waits', (step) => step.sleep('pause', 3_600_000));
+    sagas.work([waits]);
+    const mails = a.jobs.queue('mails');
+    const calls = {
+      'sagas.run': () => sagas.run(waits, 'one'),
+      'stream.append': () => cluster.sleep(1001).then(() => a.streams.stream('sales').append({ data: 'x' })),
+      'sagas.result': () => sagas.start(waits, 'one').then(() => sagas.result('one')),
+      'sagas.start': () => cluster.sleep(1100).then(() => sagas.start(waits, 'one')),
+      'stream.read': () => cluster.sleep(1100).then(() => Array.fromAsync(a.streams.stream('sales').read())),
+      'queue.add': () => cluster.sleep(1100).then(() => mails.add('x')),
+      'store.watch': () => Array.fromAsync(a.store.watch('')),
+      'mutex.lock': () => new Mutex(a.store, 'a').lock().then(() => new Mutex(a.store, 'a').lock()),
+      'barrier.wait': () => new Barrier(a.store, 'a', 2).wait(),
+      'queue.result': async () => mails.result((await mails.add('x')).id),
+      watch: () => Array.fromAsync(a.member.watch('list', [])),
+    };
+    const pending = calls[call]().catch((error: unknown) => error);
+    await cluster.sleep(1000);
+    vi.spyOn(journal, 'append').mockRejectedValue(new Error('the disk is broken'));
+    await a.state.add(1).catch(() => {});
+    expect(await Promise.race([pending, cluster.sleep(5000)])).toMatchObject({ code: 'closed' });
+  })(),
 );

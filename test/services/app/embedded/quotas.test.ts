@@ -260,17 +260,18 @@ it('a saga type can use the reserve again once its sagas are deleted', () => {
   expect(create('refund', 0)).toBe(true);
 });
 
-it('the usage estimate for more than 200 sagas of version 0.3 samples both old and new sagas', () => {
-  const [estimated, exact] = ['oldUpdate', 'update'].map((update) => {
-    const { clock, run, used } = open(sagasState(2 ** 30), { oldUpdate: transactionState.commands.update });
+it('the cleanup indexes the sagas that version 0.3 finished, so that their usage becomes exact', () => {
+  const [repaired, exact] = ['oldUpdate', 'update'].map((update) => {
+    const { clock, run, query, used } = open(sagasState(2 ** 30), { oldUpdate: transactionState.commands.update });
     for (let id = 0; id < 300; id++) {
-      run('create', { id: `${id}`, name: 'order', input: 'x'.repeat(id < 200 ? 0 : 500), dueInMs: 1e6 });
+      run('create', { id: `${id}`, name: 'order', input: 'x'.repeat(500), dueInMs: 1e6 });
       run(update, `${id}`, 1, { state: 'committed' });
       clock.advance(1);
     }
-    return used();
+    for (let batch = 0; batch < 2; batch++) if (query('cleanable', 1e9) === true) run('clean', 1e9, 100);
+    return [used(), query('cleanable', 1e9)];
   });
-  expect(estimated! / exact!).toBeCloseTo(1, 1);
+  expect(repaired).toEqual([exact![0], false]);
 });
 
 it("a rate limit key that contains slashes counts towards its limiter's quota", () => {

@@ -40,7 +40,7 @@ it.each([3, 300])('%i jobs completed by version 0.3 do not count as used capacit
 });
 
 it.each([3, 300])(
-  'the usage of %i sagas is the same whether the old or the new commands finished and deleted them',
+  'after a cleanup, the usage of %i sagas is the same whether the old or the new commands finished and deleted them',
   (count) => {
     const { update: oldUpdate, clean: oldClean } = transactionState.commands;
     const usageAfter = (update: string, clean?: string) => {
@@ -50,6 +50,7 @@ it.each([3, 300])(
         if (id > 100) run(update, `${id}`, 1, { state: 'committed', steps: [{ name: 'pay', value: '{}' }] });
       }
       if (clean !== undefined) run(clean, 0, 2);
+      for (let batch = 0; batch < 2; batch++) run('clean', 1e9, 1);
       return usage();
     };
     expect(usageAfter('oldUpdate')).toEqual(usageAfter('update'));

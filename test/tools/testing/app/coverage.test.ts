@@ -44,7 +44,8 @@ it.each([
     const order = saga('s', function checkOut(step) {
       return step('pay', () => {});
     });
-    await using world = await openTestApp({ database, members: 1, sagas: [order] }, (app) => {
+    await using world = await openTestApp({ database, members: 1 }, (app) => {
+      app.sagas.work([order]);
       async function sendMail() {
         await new Mutex(app.store, 'm').run(() => app.sagas.run(order, 'id'));
         await mail();

@@ -16,7 +16,8 @@ it('a test app fast-forwards idle hours without delaying scheduled work or expir
     await step('wake', () => note('saga'));
     await step.event('never', { timeoutMs: 2 * HOUR }).catch(() => note('event'));
   });
-  await using world = await openTestApp({ members: 1, sagas: [nap], onError: (error) => errors.push(error) }, (app) => {
+  await using world = await openTestApp({ members: 1, onError: (error) => errors.push(error) }, (app) => {
+    app.sagas.work([nap]);
     for (const name of ['job', 'schedule']) app.jobs.queue(name).work(() => note(name));
     app.streams.stream('s', { partitions: 1 }).consume('group', () => note('record'));
   });

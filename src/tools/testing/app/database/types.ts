@@ -43,7 +43,7 @@ export interface DatabaseTestHost extends TestHost {
 }
 
 /** What one simulated process runs on a database. */
-export interface DatabaseTestProgram<Result = unknown> extends Pick<TestProgram, 'sagas'> {
+export interface DatabaseTestProgram<Result = unknown> {
   /** Starts the process's workers, consumers and servers. See `start` of {@link TestProgram}. */
   start(this: void, app: App & { readonly database: Database }, host: DatabaseTestHost): Result | PromiseLike<Result>; // a method, so that `app` may also be declared as a `RunningApp`
 }
@@ -63,7 +63,7 @@ export interface DatabaseTestAppOptions<Result = unknown> extends Omit<TestAppOp
    * rolls back its open transaction. @defaultValue false
    */
   readonly sqlFaults?: boolean;
-  /** Creates the program each time a process starts. @defaultValue `main`, with the option `sagas` */
+  /** Creates the program each time a process starts. @defaultValue `main` */
   readonly program?: (host: DatabaseTestHost) => DatabaseTestProgram<Result>;
 }
 

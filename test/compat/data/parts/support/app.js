@@ -19,7 +19,13 @@ const order = saga(
   { timeoutMs: Infinity },
 );
 const nap = saga('nap', (step) => step.sleep('nap', KEEP_MS / 2), { timeoutMs: Infinity });
-export const SAGA_OPTIONS = { sagas: [order, nap], coordinator: { keepMs: KEEP_MS } };
+
+/** Opens an app that runs the sagas of this file. */
+export async function openWithSagas(url, options) {
+  const app = await openApp(url, { ...options, coordinator: { keepMs: KEEP_MS } });
+  app.sagas.work([order, nap]);
+  return app;
+}
 
 const limitsOf =
   (app, name) =>
@@ -79,6 +85,6 @@ export async function checkApp(app, { name, token, limits, bytes, waits, jobs })
  * @param start - as for `storedIn`; the engine also has a `url`
  */
 export function appIn(start, { hasSagas = true } = {}) {
-  const open = ({ url }) => openApp(url, hasSagas ? SAGA_OPTIONS : {});
+  const open = ({ url }) => (hasSagas ? openWithSagas(url) : openApp(url));
   return storedIn(start, { app: [open, (app) => makeApp(app, 'shop', hasSagas), checkApp] });
 }

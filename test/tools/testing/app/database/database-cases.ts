@@ -100,8 +100,9 @@ export function timeCases(database: Handle): void {
       await step.sleep('nap', DAY_MS / 4);
       await step('wake', () => note('saga'));
     });
-    const options = { database, members: 1, sagas: [nap], onError: (error: unknown) => events.push(error) };
+    const options = { database, members: 1, onError: (error: unknown) => events.push(error) };
     await using world = await openTestApp(options, (app) => {
+      app.sagas.work([nap]);
       app.streams.stream('s').consume('c', () => {});
       app.jobs.queue<string>('q').work(({ input }) => note(input));
     });
