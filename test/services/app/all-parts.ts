@@ -3,7 +3,7 @@ import type { App } from '../../../src/entries/app.ts';
 import { Mutex } from '../../../src/entries/coordination.ts';
 import { saga } from '../../../src/entries/transaction.ts';
 
-const doubling = saga('doubling', async (step, count: number) => {
+export const doubling = saga('doubling', async (step, count: number) => {
   const added = Number(await step.event('more', { timeoutMs: 60_000 }));
   return step('double', () => 2 * count + added, { undo() {} });
 });

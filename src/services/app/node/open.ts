@@ -1,8 +1,8 @@
 import { QuorateError } from '../../../base/core/errors.ts';
 import { checkOptions, checkOptionKeys } from '../../../base/core/options.ts';
+import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
-import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
 import type { App, AppEngine, RunningApp } from '../app.ts';
 import { createApp } from '../create-app.ts';
 import { waitForServer } from './wait-for-server.ts';

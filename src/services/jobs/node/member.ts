@@ -1,4 +1,5 @@
 import { checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
@@ -14,7 +15,6 @@ import { defaultMaxBytes } from '../../coordination/node/heap.ts';
 import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.ts';
 import { jobsState, type JobsLimits } from '../embedded/state.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
-import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
 import type { JobsOptions } from '../link.ts';
 
 /** Options of {@link openJobs}: the options of `Jobs`, and those of `openMember` except `state`. */

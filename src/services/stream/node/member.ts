@@ -1,4 +1,5 @@
 import { checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
 import { checkDirectory } from '../../../io/storage/file/options.ts';
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
@@ -13,7 +14,6 @@ import type { InStatefulSet } from '../../../replication/state/node/stateful-set
 import type { WithoutState } from '../../coordination/embedded/replica.ts';
 import { storeState } from '../../coordination/embedded/state.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
-import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
 import { createClientStreams, GROUP, LIMIT_KEYS, openMemberStreams } from '../embedded/replica.ts';
 import type { ClientStreams, MemberStreams, StreamsLimits } from '../embedded/replica.ts';
 import type { StreamsOptions } from '../streams.ts';

@@ -1,7 +1,7 @@
 import type { Database } from '../../../../io/sql/database.ts';
 import type { AnyState } from '../../../../replication/state/define.ts';
 import type { App, RunningApp } from '../../../../services/app/app.ts';
-import type { TestApp, TestAppOptions, TestHost, TestProgram } from '../test-app.ts';
+import type { TestApp, TestAppOptions, TestHost } from '../test-app.ts';
 
 /** A `PGlite` from `@electric-sql/pglite`. */
 export interface PgliteHandle {
@@ -44,7 +44,7 @@ export interface DatabaseTestHost extends TestHost {
 
 /** What one simulated process runs on a database. */
 export interface DatabaseTestProgram<Result = unknown> {
-  /** Starts the process's workers, consumers and servers. See `start` of {@link TestProgram}. */
+  /** Starts the process's workers, consumers and servers. See `start` of `TestProgram`. */
   start(this: void, app: App & { readonly database: Database }, host: DatabaseTestHost): Result | PromiseLike<Result>; // a method, so that `app` may also be declared as a `RunningApp`
 }
 

@@ -1,7 +1,6 @@
-import { pickOptions } from '../../../base/core/options.ts';
-import type { ReportOptions } from '../../../base/core/report.ts';
-import { stopBeforeDefaultExit, stopOnSignals } from '../../../base/waiting/shutdown.ts';
-import type { Part } from '../link.ts';
+import { pickOptions } from '../core/options.ts';
+import type { ReportOptions } from '../core/report.ts';
+import { stopBeforeDefaultExit, stopOnSignals } from './shutdown.ts';
 
 /**
  * How long other shutdown hooks wait for this close, in milliseconds. Workers and consumers drain for 8 s by default.
@@ -9,7 +8,7 @@ import type { Part } from '../link.ts';
 const STOP_WITHIN_MS = 30_000;
 
 /** Closes `resource` on SIGINT and SIGTERM. Without `stopOnSignals`, a program's own handler takes precedence. */
-export function closeOnSignals<Resource extends Part>(
+export function closeOnSignals<Resource extends { close(): Promise<void> }>(
   resource: Resource,
   options: ReportOptions & { readonly stopOnSignals?: boolean },
 ): Resource {

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { closeOnSignals } from '../../../src/services/engine-client/node/close-on-signals.ts';
+import { closeOnSignals } from '../../../src/base/waiting/close-on-signals.ts';
 
 it.each([
   [undefined, 1],
