@@ -60,7 +60,12 @@ export class Barrier {
     const abandoned = abandonedKeys.getOrInsertComputed(store, () => new Set());
     let ownKey: string | undefined;
     const join = async (signal: AbortSignal | undefined): Promise<void> => {
-      await this.#deleteKeys(abandoned, signal);
+      for (const key of abandoned) {
+        // A key that is too long was never written, and must not fail every later wait.
+        const deletion = retryCall(store, signal, () => store.delete(key, { signal }));
+        await nullOnError('invalid-key', deletion);
+        abandoned.delete(key);
+      }
       await this.#queue.join((position) => this.#waitAtGate(position), signal, {
         waits: true,
         onKey: (key) => (ownKey = key),
@@ -73,16 +78,6 @@ export class Barrier {
       abandoned.add(ownKey);
       // The other parties may have counted this arrival, and passed.
       throw afterEffects(error !== options.signal?.reason, error);
-    }
-  }
-
-  async #deleteKeys(keys: Set<string>, signal: AbortSignal | undefined): Promise<void> {
-    const store = this.#store;
-    for (const key of keys) {
-      // A key that is too long was never written, and must not fail every later wait.
-      const deletion = retryCall(store, signal, () => store.delete(key, { signal }));
-      await nullOnError('invalid-key', deletion);
-      keys.delete(key);
     }
   }
 

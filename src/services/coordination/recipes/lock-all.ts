@@ -89,11 +89,7 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
     tryInRound(store, kindOf(ordered), {
       signal: callerSignal,
       countFree: (signal) => countFree(ordered, signal),
-      take: (onRefused) =>
-        takeAll<null>(
-          callerSignal,
-          (lock, signal) => lockInternals.get(lock)?.tryTake(signal, onRefused) ?? lock.tryLock({ signal }),
-        ),
+      take: (onRefused) => takeAll<null>(callerSignal, (lock, signal) => internalsOf(lock).tryTake(signal, onRefused)),
     });
   const callInfo = { call: 'lockAll', what: description, logging: logOptionsOf(store) };
   return withLockOptions(store, callInfo, options, wait, tryTakeAll).then((heldLocks) =>
@@ -101,13 +97,11 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
   );
 }
 
+const internalsOf = (lock: QueueLock) => lockInternals.get(lock)!;
+
 /** Returns a string that is equal for calls whose grants are interchangeable. */
 function kindOf(locks: readonly QueueLock[]): string {
-  const kinds = locks.map((lock) => {
-    const internals = lockInternals.get(lock);
-    return internals?.queue.kindOf(internals.kind) ?? lock.prefix;
-  });
-  return kinds.join(' ');
+  return locks.map((lock) => internalsOf(lock).queue.kindOf(internalsOf(lock).kind)).join(' ');
 }
 
 /**
@@ -115,8 +109,7 @@ function kindOf(locks: readonly QueueLock[]): string {
  * other callers, only to find that a later lock is busy.
  */
 async function countFree(locks: readonly QueueLock[], signal: AbortSignal): Promise<number> {
-  const counts = locks.map(async (lock) => lockInternals.get(lock)?.countFree(signal) ?? Infinity);
-  return Math.min(...(await Promise.all(counts)));
+  return Math.min(...(await Promise.all(locks.map((lock) => internalsOf(lock).countFree(signal)))));
 }
 
 /**
@@ -128,8 +121,8 @@ async function queueLocally(
   signal: AbortSignal | undefined,
   wait: (signal: AbortSignal | undefined) => Promise<HeldLocks>,
 ): Promise<HeldLocks> {
-  const internals = locks.flatMap((lock) => lockInternals.get(lock) ?? []);
-  if (signal === undefined || internals.length < locks.length) return wait(signal);
+  if (signal === undefined) return wait(signal);
+  const internals = locks.map(internalsOf);
   const name = kindOf(locks);
   const isShared = internals.every(({ kind }) => kind.isShared === true);
   const heldLocks = await LocalLockQueue.of(locks[0]!.store, name).enter(isShared, signal, wait, name);
@@ -141,7 +134,8 @@ async function queueLocally(
 
 function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {
   const [first] = locks;
-  if (first === undefined) throw new InvalidOptionError('locks', locks, 'a list of at least one lock');
+  if (first === undefined || !locks.every((lock) => lockInternals.has(lock)))
+    throw new InvalidOptionError('locks', locks, 'a list of at least one lock, such as a Mutex');
   for (const [index, { store, prefix }] of locks.entries()) {
     if (store !== first.store) throw new InvalidOptionError('locks', locks, 'locks of the same store');
     const isDuplicate = locks.findIndex((lock) => lock.prefix === prefix) !== index;

@@ -40,7 +40,7 @@ export interface LockInternals {
   readonly tryTake: (signal: AbortSignal, onRefused: () => void) => Promise<Grant | null>;
 }
 
-/** The internals of each lock. Locks from an older copy of the package have no entry. */
+/** The internals of each lock. */
 export const lockInternals = /* @__PURE__ */ sharedWeakMap<QueueLock, LockInternals>('lockInternals');
 
 /**
