@@ -1,4 +1,5 @@
 import { checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
@@ -14,7 +15,6 @@ import { defaultMaxBytes } from '../../coordination/node/heap.ts';
 import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.ts';
 import { jobsState, type JobsLimits } from '../embedded/state.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
-import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
 import type { JobsOptions } from '../link.ts';
 
 /** Options of {@link openJobs}: the options of `Jobs`, and those of `openMember` except `state`. */
@@ -22,14 +22,18 @@ export type OpenJobsOptions = WithoutState<MemberOptions> & JobsOptions & JobsLi
 
 /** Options of {@link connectJobs}: the options of `Jobs`, and those of `connect` except `state`. */
 export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsOptions {
-  /** Whether SIGINT and SIGTERM drain the workers before they end the process. @defaultValue `false` */
+  /**
+   * Whether SIGINT and SIGTERM drain the workers before they end the process.
+   *
+   * @defaultValue they do, unless the program has its own handler for the signal
+   */
   readonly stopOnSignals?: boolean;
 }
 
 /**
  * Opens job queues that need no external server: this process listens on TCP, keeps a journal in files, and serves
- * clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
- * `stopOnSignals`, workers drain before the member stops.
+ * clients. It can also run as the only member. A cluster of three members survives the loss of any one. On SIGINT
+ * and SIGTERM, workers drain before the member stops; see `stopOnSignals` of `ConnectJobsOptions`.
  *
  * At `maxBytes`, `add` evicts the oldest done jobs. It evicts cancelled jobs instead once they make up three quarters
  * of the done and cancelled jobs.

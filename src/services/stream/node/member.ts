@@ -1,4 +1,5 @@
 import { checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
 import { checkDirectory } from '../../../io/storage/file/options.ts';
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
@@ -13,7 +14,6 @@ import type { InStatefulSet } from '../../../replication/state/node/stateful-set
 import type { WithoutState } from '../../coordination/embedded/replica.ts';
 import { storeState } from '../../coordination/embedded/state.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
-import { closeOnSignals } from '../../engine-client/node/close-on-signals.ts';
 import { createClientStreams, GROUP, LIMIT_KEYS, openMemberStreams } from '../embedded/replica.ts';
 import type { ClientStreams, MemberStreams, StreamsLimits } from '../embedded/replica.ts';
 import type { StreamsOptions } from '../streams.ts';
@@ -28,14 +28,18 @@ export type OpenStreamsOptions = WithoutState<MemberOptions> & StreamsOptions & 
 
 /** Options of {@link connectStreams}: the options of `Streams`, and those of `connect` except `state`. */
 export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, StreamsOptions {
-  /** Whether SIGINT and SIGTERM drain the consumers before they end the process. @defaultValue `false` */
+  /**
+   * Whether SIGINT and SIGTERM drain the consumers before they end the process.
+   *
+   * @defaultValue they do, unless the program has its own handler for the signal
+   */
   readonly stopOnSignals?: boolean;
 }
 
 /**
  * Opens streams that need no server: this process listens on TCP, keeps a journal and the records in a directory, and
- * serves clients. It can also run as the only member. A cluster of three members survives the loss of any one. With
- * `stopOnSignals`, consumers drain before the member stops.
+ * serves clients. It can also run as the only member. A cluster of three members survives the loss of any one. On SIGINT
+ * and SIGTERM, consumers drain before the member stops; see `stopOnSignals` of `ConnectStreamsOptions`.
  *
  * A member holds up to 32 MB of recent ids, 50 to 100 bytes for each key, and an index of about 0.4 MB for each GB of
  * records. It keeps up to 128 segment files open, and reads none of them at startup.
