@@ -42,6 +42,8 @@ export const ACCESS_KEYS = 'url username password sentinelUsername sentinelPassw
 export type RedisCredentials = Omit<RedisAccess, 'url'>;
 
 const MULTI_HOST_URL = /^(rediss?)\+(sentinel|cluster):\/\/([^/?#]*@)?([^/?#@]+)(\/[^?#@]*)?(?:\?([^#]*))?$/;
+/** How other clients turn on TLS. `ioredis` ignores `ssl`, and sentinels get no parameters. */
+const TLS_FLAG = /(?<=[?&])(ssl|tls)=(true|1)(&|$)/i;
 const HOST = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i;
 const PATHS = { sentinel: /^\/([^/]+)(\/\d+)?\/?$/, cluster: /^(?:\/0?)?$/ };
 const PORTS = { sentinel: 26_379, cluster: 6379 };
@@ -55,7 +57,8 @@ const URL_FORMATS = {
  *
  * @throws InvalidOptionError, which shows no password
  */
-export function parseRedisAddress(url: string, credentials: RedisCredentials): RedisAddress {
+export function parseRedisAddress(given: string, credentials: RedisCredentials): RedisAddress {
+  const url = TLS_FLAG.test(given) ? given.replace(TLS_FLAG, '').replace(/^redis\b/, 'rediss') : given;
   const kind = /^rediss?\+(sentinel|cluster):/.exec(url)?.[1] as keyof typeof URL_FORMATS | undefined;
   if (kind !== undefined) return parseMultiHostUrl(url, kind, credentials);
   const [, scheme, login, rest] = /^(\w+:\/\/)([^/?#]*@)?(.*)$/s.exec(checkUrl(url, ['redis', 'rediss']))!;

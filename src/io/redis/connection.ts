@@ -51,7 +51,7 @@ export function createDial(Client: RedisClient, { tls, report, lua, letsProcessE
   const newClient = (url: string): Redis => {
     try {
       return new Client(url, {
-        ...(tls !== null && { tls }),
+        ...((tls !== null || url.startsWith('rediss:')) && { tls: { ...serverNameOf(url), ...tls, rejectUnauthorized: true } }),
         lazyConnect: true,
         // Never queue or resend: a command could run after its caller has timed out.
         enableOfflineQueue: false,
@@ -85,6 +85,12 @@ export function createDial(Client: RedisClient, { tls, report, lua, letsProcessE
     client.disconnect(); // the client would fall back to database 0 if the server rejects the URL's database
     throw redisError(failure, 'failed');
   };
+}
+
+/** The name to send with TLS (SNI), by which proxies route. Node.js sends none by itself, and refuses an IP address. */
+function serverNameOf(url: string): { readonly servername?: string } {
+  const { hostname } = new URL(url);
+  return /^[\d.]*$|:/.test(hostname) ? {} : { servername: hostname };
 }
 
 /** A single connection, from connecting until closed. It never reconnects. */

@@ -79,12 +79,14 @@ const MAX_RETRIES = 10;
  *
  * @param schema - statements that begin with `CREATE TABLE IF NOT EXISTS`, `CREATE INDEX IF NOT EXISTS` or
  *   `ALTER TABLE t ADD COLUMN`; the last kind is left out for a table that this call creates
+ * @param checkNewTables - called with the missing tables, before anything is changed
  * @returns the tables that it created
  */
 export async function createMissing(
   database: Database,
   schema: readonly string[],
   logOptions = database.ownerLogging,
+  checkNewTables?: (tables: readonly string[]) => void,
 ): Promise<readonly string[]> {
   const { dialect, clock } = database;
   const parts = schema.map(parseDdl);
@@ -96,6 +98,8 @@ export async function createMissing(
       // A table that is about to be created needs all its indexes, but no ALTER TABLE: it is created with all columns.
       if (willBeCreated(part.table) ? part.kind === 'index' : !(await exists(dialect, query, part))) missing.push(part);
     }
+    const newTables = tablesOf(schema).filter(willBeCreated);
+    checkNewTables?.(newTables);
     const optional = missing.filter(({ kind, table }) => kind === 'index' && !willBeCreated(table));
     const needed = missing.filter((part) => !optional.includes(part));
     if (needed.length > 0) await runDdl(dialect, query, needed);
@@ -108,7 +112,7 @@ export async function createMissing(
         )(error);
       });
     }
-    return tablesOf(schema).filter(willBeCreated);
+    return newTables;
   };
   const isRace = (error: unknown, failures: number): boolean =>
     failures <= MAX_RETRIES && ['duplicate', 'conflict'].includes(classifySqlError(error));

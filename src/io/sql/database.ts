@@ -232,8 +232,9 @@ export class Database {
         const send = this.retriesBusy ? retryWhileBusy(this, connection.driver, rawQuery) : rawQuery;
         let isReleased = false;
         const query: Query = (text, values = []) => {
+          if (isReleased) return Promise.reject(releasedError());
           const parameters = [...values];
-          return isReleased ? this.#runLate(text, parameters) : queue.add(() => send(text, parameters));
+          return queue.add(() => send(text, parameters));
         };
         try {
           return await work(query, () => void (connection.isBroken = true));
@@ -279,16 +280,6 @@ export class Database {
     });
   }
 
-  /**
-   * Runs a query that was issued after its connection was released. It takes a new connection, because the released
-   * connection may now be in another caller's transaction.
-   */
-  #runLate(...statement: Parameters<Query>): ReturnType<Query> {
-    const message = 'a query was made after its connection was released, so it runs on another connection';
-    this.warnOnce(message, 'late-query', () => `${message}; await each query inside the function that got it`);
-    return this.connection((query) => query(...statement));
-  }
-
   async #withConnection<Result>(work: (connection: LeasedConnection) => Promise<Result>): Promise<Result> {
     const connection = await (this.takeTurn?.() ?? this.reserve());
     const leased = connection.lease ?? new LeasedConnection(connection);
@@ -311,6 +302,12 @@ export class Database {
       throw databaseUnavailable(error, this.dialect === 'postgres' ? tlsRemedyFor(error) : undefined);
     }
   }
+}
+
+/** The connection may now be in another caller's transaction. */
+function releasedError(): QuorateError {
+  const problem = 'a query was made after its connection was released';
+  return new QuorateError('transaction-over', `${problem}; await each query inside the function that got it`);
 }
 
 /** Runs `work` in an open transaction, then commits or rolls back. */

@@ -1,6 +1,5 @@
 /** Refuses the versions of `postgres` and `mysql2` that would crash the process or run a value as SQL. */
 import { QuorateError } from '../../base/core/errors.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
 import { rowsOf, type DriverQuery } from './query.ts';
 
 /** @throws QuorateError with code `missing-package` if the client is from version 3 of the package `postgres` */
@@ -17,19 +16,18 @@ const checkedConnections = new WeakSet<object>();
  * Checks each `mysql2` connection once. Older versions escape with backslashes even under `NO_BACKSLASH_ESCAPES`, where
  * a quote in a value would be read as SQL.
  *
- * @throws QuorateError with code `missing-package`
+ * @throws QuorateError with code `missing-package`, or `wrong-server` if the pool returns rows in another shape
  */
 export async function checkMysqlConnection(
   connection: { query: DriverQuery; connection?: object },
-  warnOnce: WarnOnce,
 ): Promise<void> {
   const inner = connection.connection;
   if (inner === undefined || checkedConnections.has(inner)) return;
   const [row] = rowsOf(await connection.query('SELECT LENGTH(?)', ['\\']));
   const [length] = Object.values(row ?? {});
   if (Array.isArray(row) || typeof length === 'object') {
-    const message = 'quorate misreads its own tables through a pool with rowsAsArray, nestTables or typeCast: false';
-    warnOnce(message, 'unreadable-rows', () => `${message}; give it a pool without these options`);
+    const problem = 'the pool has rowsAsArray, nestTables or typeCast: false, so quorate would misread its own tables';
+    throw new QuorateError('wrong-server', `${problem}; give it a pool without these options`);
   }
   if (Number(length) === 2) {
     const problem = "this version of mysql2 ignores the server's NO_BACKSLASH_ESCAPES, so a value could be read as SQL";

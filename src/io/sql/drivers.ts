@@ -1,7 +1,6 @@
 /** Adapts the pools and handles of the supported SQL drivers to a `Database`. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
 import { Database, SHARED_OPTION_KEYS, type DatabaseOptions, type SqlDialect } from './database.ts';
 import { checkMysqlConnection, checkPostgresVersion } from './driver-checks.ts';
 import {
@@ -154,20 +153,18 @@ const withNoChain = (text: string): string =>
  */
 export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}): Database {
   checkMethod(pool, 'getConnection', 'a pool of mysql2/promise or mariadb');
-  const createConnector = (source: MysqlPool): Connect =>
-    mysqlConnector(source, (...warning) => database.warnOnce(...warning));
-  const connect = createConnector(pool);
+  const connect = mysqlConnector(pool);
   const database = createDatabase('mysql', connect, settings);
   const inner = (pool as { readonly pool?: Partial<DriverPool> }).pool;
-  const connectExtra: Connect = async () => connectOnce(copyMysqlPool(inner as DriverPool), createConnector);
+  const connectExtra: Connect = async () => connectOnce(copyMysqlPool(inner as DriverPool), mysqlConnector);
   const shared = sharedPool(inner?.config?.connectionLimit, connect, connectExtra);
   return registerPool(pool, database, shared);
 }
 
-function mysqlConnector(pool: MysqlPool, warnOnce: WarnOnce): Connect {
+function mysqlConnector(pool: MysqlPool): Connect {
   return async () => {
     const connection = await pool.getConnection();
-    await checkMysqlConnection(connection, warnOnce).catch((error: unknown) => {
+    await checkMysqlConnection(connection).catch((error: unknown) => {
       connection.destroy();
       throw error;
     });

@@ -1,13 +1,12 @@
 /** Versions the library's SQL tables, so that an older release refuses tables whose layout it does not know. */
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { asRefusal } from '../../base/core/interruption.ts';
-import { warn, type LogOptions } from '../../base/core/report.ts';
+import type { LogOptions } from '../../base/core/report.ts';
 import { autocommitWrite } from './autocommit.ts';
 import { createMissing, hasTable, tablesOf } from './create.ts';
 import type { Database, SqlDialect } from './database.ts';
 import { isForbidden } from './errors.ts';
-import { locate, qualifyTables, type TableLocation } from './locate.ts';
-import { setsUpConnections } from './pools.ts';
+import { locate, type TableLocation } from './locate.ts';
 import type { Query, Row } from './query.ts';
 import { statement } from './statement.ts';
 import { textOf } from './template.ts';
@@ -28,50 +27,38 @@ const keyOf = (table: string): string => `'${table.slice(table.indexOf('.') + 1)
  * Checks the format of the tables, creates what is missing, and records the format of the new tables.
  *
  * @param schema - as for {@link createMissing}; all its tables are in one database schema
- * @returns the created tables that had existed before
- * @throws QuorateError with code `unknown-format`, before anything is changed
+ * @param isDisposable - whether the tables hold no lasting data, so that empty ones may replace lost ones
+ * @throws QuorateError with code `unknown-format`, or `missing-table` if a table has existed and is gone. Nothing is
+ *   changed then
  */
 export async function prepareTables(
   database: Database,
   schema: readonly string[],
   logOptions?: LogOptions,
-): Promise<string[]> {
+  isDisposable = false,
+): Promise<void> {
   const recorded = await checkFormat(database, schema);
-  const created = await createMissing(database, schema, logOptions);
+  const created = await createMissing(database, schema, logOptions, (missing) => {
+    const lost = missing.filter((table) => recorded.includes(keyOf(table)));
+    if (lost.length === 0 || isDisposable) return;
+    throw lostDataError(
+      `these tables have existed, but are missing: ${lost.join(', ')}`,
+      `run DELETE FROM ${formatsTableFor(lost[0]!)} WHERE name IN (${lost.map(keyOf).join(', ')})`,
+    );
+  });
   // A user who may create tables may lack the INSERT permission. That is harmless: a missing row means format 1.
   if (created.length > 0) await recordFormat(database, created).catch(() => {});
-  return created.filter((table) => recorded.includes(keyOf(table)));
 }
 
-/** As {@link prepareTables}, and warns if a table had been dropped. */
-export async function prepareOrWarn(
-  database: Database,
-  schema: readonly string[],
-  logOptions: LogOptions,
-): Promise<void> {
-  const dropped = await prepareTables(database, schema, logOptions);
-  if (dropped.length > 0)
-    warnOfLostData(logOptions, `these tables existed before, but were missing: ${dropped.join(', ')}`);
-}
-
-/** Warns that tables were missing, and have been replaced with empty ones. */
-export function warnOfLostData(logOptions: LogOptions, problem: string): void {
+/** The error for tables that are gone. @param reset - how to allow empty tables in their place */
+export function lostDataError(problem: string, reset: string): QuorateError {
   const remedy = 'if a migration tool or an incomplete dump has lost data, stop all processes and restore it';
-  warn(logOptions, 'missing-table', `${problem}; empty tables are used instead; ${remedy}`);
+  return new QuorateError('missing-table', `${problem}; ${remedy}; to start without that data, ${reset}`);
 }
 
-/** As {@link prepareTables}, in the schema that {@link locate} finds for the first table. */
-export async function locateAndPrepare(
-  database: Database,
-  schema: readonly string[],
-  honorsSessionPath = setsUpConnections(database),
-  logOptions?: LogOptions,
-): Promise<TableLocation> {
-  const location = await readOnly(database, (query) =>
-    locate(database, query, tablesOf(schema)[0]!, honorsSessionPath, logOptions),
-  );
-  await prepareTables(database, qualifyTables(schema, location), logOptions);
-  return location;
+/** Runs {@link locate} on a connection of its own. */
+export function locateTable(database: Database, table: string): Promise<TableLocation> {
+  return readOnly(database, (query) => locate(database, query, table));
 }
 
 /**

@@ -162,7 +162,8 @@ const abandonedError = (): Error => databaseUnavailable(new Error('a statement h
 /** The error for a connection that could not be opened, or was lost. */
 export function databaseUnavailable(cause: unknown, remedy?: string): QuorateError {
   if (isQuorateError(cause, 'database-unavailable')) return cause; // from a Database that this one wraps
-  if (isQuorateError(cause, 'missing-package')) return cause; // the driver is too old, which no retry fixes
+  // The driver is too old or is set up wrongly, which no retry fixes.
+  if (isQuorateError(cause, 'missing-package') || isQuorateError(cause, 'wrong-server')) return cause;
   remedy ??=
     isPermanent(cause) || isRefusedLogin(cause)
       ? 'check host, user, password and database in the settings of the pool'

@@ -73,18 +73,12 @@ export function sharedPool(size: unknown, connect: Connect, connectExtra?: Conne
 /** The members that `pg` and `mysql2` pools have in addition to the methods required of custom pools. */
 export interface DriverPool {
   readonly constructor: new (options: object) => DriverPool;
-  readonly options?: { readonly max?: number; readonly onConnect?: unknown };
+  readonly options?: { readonly max?: number };
   readonly config: { readonly connectionLimit: number; readonly connectionConfig: { readonly database?: string } };
   listeners(event: string): unknown[];
   on(event: string, listener: unknown): unknown;
   promise(): DriverPool;
   end(): Promise<unknown>;
-}
-
-/** Whether a pool of `pg` sets up each new connection, which is the usual place for its `SET search_path`. */
-export function setsUpConnections(database: Database): boolean {
-  const pool = poolOf(database) as Partial<DriverPool>;
-  return pool.options?.onConnect !== undefined || (pool.listeners?.('connect').length ?? 0) > 0;
 }
 
 /** The database name configured on a `mysql2/promise` pool: `''` for none, `undefined` for other drivers. */

@@ -18,7 +18,6 @@ import { isReadOnly, isUnconfirmedNotice, unconfirmedError } from './postgres-er
 import { isForeignParameter, splitHosts } from './postgres-url.ts';
 import { Preparer, withoutPreparing, type Unsafe } from './prepared.ts';
 import type { Row } from './query.ts';
-import { securityWarningOf } from './url-security.ts';
 import { readUrlTls, withoutParameters, type SecuredUrl } from './url-tls.ts';
 
 /** The package `postgres`. */
@@ -84,11 +83,6 @@ export class PostgresClient {
     this.#maxConnections = max;
     this.#target = readUrlTls(options.url, options.tls);
     this.#sql = this.#connect();
-  }
-
-  /** Describes the security parameters of the URL that the connections do not enforce. */
-  get securityWarning(): string | undefined {
-    return securityWarningOf(this.#options.url, this.#target.ssl, true);
   }
 
   /** Runs one statement on any connection. */

@@ -2,10 +2,10 @@
  * How callers share the one connection of SQLite. Each caller waits for its turn. Once the library keeps tables in the
  * database, a turn also stays clear of the statements that other code runs directly on the handle.
  */
-import { createWarnOnce, type LogOptions } from '../../base/core/report.ts';
 import { after, sleep, soon } from '../../base/waiting/index.ts';
 import type { Database, SqlConnection } from './database.ts';
 import { classifySqlError } from './errors.ts';
+import { databaseUnavailable } from './leased-connection.ts';
 import type { Connect } from './pools.ts';
 import type { Query } from './query.ts';
 
@@ -61,28 +61,20 @@ export const untilOwnTurn = ({ clock }: Database): Promise<void> => new Promise(
 
 /**
  * Makes the turns of the user's database wait while the user has a transaction open on the handle. A transaction that
- * lasts may be awaiting the caller, so the caller then joins it.
+ * lasts may be awaiting the caller, so the call then fails.
  *
- * @returns a copy for the engines, whose calls fail instead of joining
+ * @returns a copy for the engines, which wait without holding their turn
  */
-export function betweenUserStatements(database: Database, logging: LogOptions = {}): Database {
-  const warnOnce = createWarnOnce(logging);
-  let isJoining = false;
-  const joinUntilEnd = (driver: unknown): void => {
-    isJoining = hasOpenTransaction(driver);
-    if (isJoining) after(database.clock, POLL_MS, () => joinUntilEnd(driver));
-  };
+export function betweenUserStatements(database: Database): Database {
   database.takeTurn ??= async () => {
     // The caller keeps its turn while it waits, so that later callers cannot overtake it.
     const connection = await database.reserve();
-    const mustWait = (): boolean => !isJoining && hasOpenTransaction(connection.driver);
-    for (let waitedMs = 0; mustWait() && waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS)
+    for (let waitedMs = 0; waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS) {
+      if (!hasOpenTransaction(connection.driver)) return connection;
       await sleep(database.clock, POLL_MS);
-    if (!mustWait()) return connection;
-    const problem = `SQLite: ${LONG_TRANSACTION}, so the statements that waited for it become part of it`;
-    warnOnce(problem, 'sqlite-blocked', () => `${problem}; inside a transaction, use its own connection`);
-    joinUntilEnd(connection.driver);
-    return connection;
+    }
+    connection.release(false);
+    throw databaseUnavailable(new Error(`${LONG_TRANSACTION}; inside one, use its own connection`));
   };
   return withOwnTurns(database).through(() => reserveOutsideTransaction(database));
 }

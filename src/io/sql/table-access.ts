@@ -11,10 +11,10 @@ import { unlessAborted, waitAtMost } from '../../base/waiting/index.ts';
 import { hasTable } from './create.ts';
 import type { Database, SqlDialect, TransactionBounds } from './database.ts';
 import { classifySqlError, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.ts';
-import { checkFormatIn, prepareOrWarn } from './format.ts';
+import { checkFormatIn, prepareTables } from './format.ts';
 import { listenerOf, type Listen } from './listen.ts';
-import { UNQUALIFIED, currentQualifier, locate, qualifyTables, qualifierIn, type TableLocation } from './locate.ts';
-import { poolOf, setsUpConnections } from './pools.ts';
+import { locate, qualifyTables, qualifierIn } from './locate.ts';
+import { poolOf } from './pools.ts';
 import { postgresError } from './postgres-errors.ts';
 import { rowsOf, type DriverQuery, type Query } from './query.ts';
 import { scopeToCall } from './pool-share.ts';
@@ -47,22 +47,18 @@ const runInSequence =
 
 const IS_ASYNC_COMMIT = "current_setting('synchronous_commit') = 'off'";
 
-/**
- * The statements that begin and end an engine's transaction on PostgreSQL. `isDurable` turns `synchronous_commit` on if
- * it is off.
- */
-const postgresBounds = ({ isDurable = false }): TransactionBounds => ({
+/** The statements that begin and end an engine's transaction. On PostgreSQL, it always waits for the disk. */
+const BOUNDS: Readonly<Record<SqlDialect, TransactionBounds | undefined>> = {
+postgres: {
   begin: runInSequence(
     'BEGIN ISOLATION LEVEL READ COMMITTED',
     // JIT compilation takes far longer than running any of our statements.
     `SELECT ${SET_IDLE_TIMEOUT}, set_config('jit', 'off', true),
-      CASE WHEN ${isDurable} AND ${IS_ASYNC_COMMIT} THEN set_config('synchronous_commit', 'on', true) END`,
+      CASE WHEN ${IS_ASYNC_COMMIT} THEN set_config('synchronous_commit', 'on', true) END`,
   ),
   end: runInSequence('COMMIT'),
   undo: runInSequence('ROLLBACK'),
-});
-
-const BOUNDS: Readonly<Record<'mysql' | 'sqlite', TransactionBounds | undefined>> = {
+},
   mysql: {
     begin: runInSequence(
       `SET @quorate_silence = @@wait_timeout, @quorate_row_wait = @@innodb_lock_wait_timeout, @quorate_safe = @@sql_safe_updates,
@@ -86,8 +82,6 @@ export interface Connections extends LogOptions {
   readonly listen: Listen | undefined;
   /** The schema of the tables, if their prefix has none. @defaultValue what `locate` finds */
   readonly schema?: string | undefined;
-  /** @deprecated never called: the client monitors its own connections */
-  readonly follow?: (signal: AbortSignal) => () => void;
   readonly close?: () => Promise<void>;
 }
 
@@ -107,15 +101,13 @@ interface Tables<Session> {
   readonly schema: readonly string[];
   /** The table that `schema` creates last. */
   readonly lastTable: string;
-  /** Whether commits wait for the disk even if PostgreSQL has `synchronous_commit` off. */
-  readonly isDurable?: boolean;
   /** Wraps the creation of missing tables in the engine's own checks. */
-  readonly aroundCreation?: ((create: () => Promise<void>) => Promise<void>) | undefined;
+  readonly aroundCreation?: ((create: () => Promise<void>, qualifier: string) => Promise<void>) | undefined;
   readonly sessionOf: (query: DriverQuery, qualifier: string) => Session;
 }
 
-/** The resolved location of the tables, shared by engines on the same connections, such as streams and their store. */
-const locations = /* @__PURE__ */ sharedWeakMap<Connections, TableLocation>('table-access.locations');
+/** The qualifier of the tables, once it is known. It is shared by engines on the same connections, such as streams and their store. */
+const qualifiers = /* @__PURE__ */ sharedWeakMap<Connections, string>('table-access.qualifiers');
 
 /** Runs an engine's SQL sessions. Creates missing tables first, and translates database errors into engine errors. */
 export class TableAccess<Session> {
@@ -125,12 +117,11 @@ export class TableAccess<Session> {
   readonly #connections: Connections;
   readonly #bounds: TransactionBounds | undefined;
   #prepared: Promise<void> | undefined;
-  #location = UNQUALIFIED;
-  /** The location of the tables for user transactions. Set once the tables are known to exist. */
-  #verifiedLocation: TableLocation | undefined;
+  #hasTables = false;
   /**
    * Whether statements can run without an explicit transaction. This needs READ COMMITTED as the default isolation
-   * level: at stricter levels, waiting for a row lock ends in a serialization failure.
+   * level: at stricter levels, waiting for a row lock ends in a serialization failure. It also needs `synchronous_commit`,
+   * which only a transaction can turn on.
    */
   #canAutocommit = false;
   #isClosed = false;
@@ -141,21 +132,13 @@ export class TableAccess<Session> {
     this.database = withOwnTurns(database);
     this.schema = tables.schema;
     this.#tables = tables;
-    this.#bounds = database.dialect === 'postgres' ? postgresBounds(tables) : BOUNDS[database.dialect];
+    this.#bounds = BOUNDS[database.dialect];
   }
 
-  /** Creates the tables that are missing, in the first schema of the connection's search path. */
-  createTables(): Promise<void> {
-    return this.#prepareAgain(true);
-  }
-
-  /**
-   * Locates the tables and creates the missing ones, even if that was done before. `isExplicit` is true if the user
-   * called `createTables`.
-   */
-  async #prepareAgain(isExplicit = false): Promise<void> {
+  /** Creates the tables that are missing, even if that was done before. */
+  async createTables(): Promise<void> {
     this.#checkOpen();
-    this.#prepared = this.#prepare(isExplicit);
+    this.#prepared = this.#prepare();
     return this.#runWithTables(
       undefined,
       () => 'failed',
@@ -216,15 +199,14 @@ export class TableAccess<Session> {
   ): Promise<Result> {
     const { dialect, clock } = this.database;
     this.#checkOpen();
-    if (this.#verifiedLocation === undefined)
+    if (!this.#hasTables)
       await this.#findTables(async (text, values = []) => rowsOf(await query(text, [...values])));
     // Create the missing tables on a second connection. The wait is limited, because the user may hold the pool's last
     // connection. SQLite is skipped, because the user's transaction is its only writer.
-    if (this.#verifiedLocation === undefined && dialect !== 'sqlite')
-      await waitAtMost({ clock, signal, timeoutMs: CREATE_TIMEOUT_MS }, this.#prepareAgain());
+    if (!this.#hasTables && dialect !== 'sqlite')
+      await waitAtMost({ clock, signal, timeoutMs: CREATE_TIMEOUT_MS }, this.createTables());
     signal?.throwIfAborted();
-    const location = this.#verifiedLocation;
-    if (location !== undefined) return work(this.#tables.sessionOf(query, location.mayVary ? '' : location.qualifier));
+    if (this.#hasTables) return work(this.#tables.sessionOf(query, this.#qualifier));
     const message = `the tables of the ${this.#tables.what} are missing, and cannot be created during your transaction`;
     throw new QuorateError('missing-table', `${message}; call createTables() first, or run the statements in schema`);
   }
@@ -242,51 +224,44 @@ export class TableAccess<Session> {
     work: Work<Session, Result>,
   ): (query: Query) => Promise<Result> {
     return async (query) => {
-      const { qualifier, followsSession } = this.#location;
-      const current = followsSession && (await currentQualifier(this.database.dialect, query, this.#tables.lastTable));
       signal?.throwIfAborted(); // the signal may have aborted during the wait for a connection
-      return work(this.#tables.sessionOf(query, current ?? qualifier));
+      return work(this.#tables.sessionOf(query, this.#qualifier));
     };
   }
 
-  async #locate(query: Query, isExplicit = false): Promise<TableLocation> {
-    const { schema } = this.#connections;
-    const { lastTable } = this.#tables;
-    if (schema !== undefined && !lastTable.includes('.'))
-      return { qualifier: qualifierIn(this.database.dialect, schema), mayVary: false };
-    const { database } = this;
-    const cached = locations.get(this.#connections);
-    if (!isExplicit)
-      return cached ?? locate(database, query, lastTable, setsUpConnections(database), this.#connections);
-    // `createTables` ties the engine to the current schema, so that each tenant can have an engine on one pool.
-    const { qualifier, mayVary } = await locate(database, query, lastTable, true, this.#connections);
-    // If the tables now exist in several schemas, leave their names unqualified, so that each connection's search path
-    // selects the schema.
-    return cached === undefined || cached.qualifier === qualifier ? { ...cached, qualifier, mayVary } : UNQUALIFIED;
+  get #qualifier(): string {
+    return qualifiers.get(this.#connections) ?? '';
+  }
+
+  async #locate(query: Query): Promise<string> {
+    const [{ schema }, { lastTable }] = [this.#connections, this.#tables];
+    if (schema !== undefined && !lastTable.includes('.')) return qualifierIn(this.database.dialect, schema);
+    return qualifiers.get(this.#connections) ?? (await locate(this.database, query, lastTable)).qualifier;
   }
 
   /** Looks up the tables from within the user's transaction. */
   async #findTables(query: Query): Promise<void> {
     const { dialect } = this.database;
-    const location = await this.#locate(query);
+    // If the transaction is switched to a tenant, a connection of the pool may still find the tables.
+    const qualifier = await this.#locate(query).catch((error: unknown) =>
+      isQuorateError(error, 'invalid-option') ? undefined : Promise.reject(error as Error),
+    );
+    if (qualifier === undefined) return;
     // Skip the format check on MySQL: reading a row would fix the read snapshot of the user's transaction too early.
-    if (dialect !== 'mysql') await checkFormatIn(dialect, query, qualifyTables(this.schema, location));
-    if (await hasTable(dialect, query, location.qualifier + this.#tables.lastTable))
-      this.#verifiedLocation ??= location;
+    if (dialect !== 'mysql') await checkFormatIn(dialect, query, qualifyTables(this.schema, qualifier));
+    if (!(await hasTable(dialect, query, qualifier + this.#tables.lastTable))) return;
+    this.#hasTables ||= qualifiers.getOrInsert(this.#connections, qualifier) === qualifier;
   }
 
-  async #prepare(isExplicit = false): Promise<void> {
+  async #prepare(): Promise<void> {
     const database = scopeToCall(this.database);
-    const { what: contentName, isDurable = false, aroundCreation = (create) => create() } = this.#tables;
-    await database.connection(async (query) => {
+    const { what: contentName, aroundCreation = (create) => create() } = this.#tables;
+    const qualifier = await database.connection(async (query) => {
       await checkServer(database.dialect, query, contentName);
-      const location = await this.#locate(query, isExplicit);
-      this.#location = isExplicit ? location : (locations.get(this.#connections) ?? location);
-      locations.set(this.#connections, this.#location);
+      return qualifiers.getOrInsert(this.#connections, await this.#locate(query));
     });
-    await aroundCreation(() =>
-      prepareOrWarn(database, qualifyTables(this.schema, this.#location), this.#connections),
-    ).catch((cause: unknown) => {
+    const create = (): Promise<void> => prepareTables(database, qualifyTables(this.schema, qualifier), this.#connections);
+    await aroundCreation(create, qualifier).catch((cause: unknown) => {
       if (!isForbidden(cause)) throw cause;
       const message = `the tables of the ${contentName} cannot be created: ${fullReasonOf(cause)}`;
       throw new QuorateError(
@@ -297,9 +272,9 @@ export class TableAccess<Session> {
         },
       );
     });
-    this.#verifiedLocation = this.#location;
+    this.#hasTables = true;
     if (database.dialect !== 'postgres') return;
-    const condition = `current_setting('transaction_isolation') = 'read committed' AND NOT (${isDurable} AND ${IS_ASYNC_COMMIT})`;
+    const condition = `current_setting('transaction_isolation') = 'read committed' AND NOT (${IS_ASYNC_COMMIT})`;
     this.#canAutocommit = (await database.connection((query) => selectValue(query, `(${condition})::text`))) === 'true';
   }
 
@@ -323,7 +298,7 @@ export class TableAccess<Session> {
     } catch (error) {
       if (!hasBegun || isQuorateError(error, 'missing-table')) {
         this.#prepared = undefined;
-        this.#verifiedLocation = undefined;
+        this.#hasTables = false;
       }
       throw error === signal?.reason ? error : engineError(error, hasBegun ? outcomeIfLost() : 'failed');
     }

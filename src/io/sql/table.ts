@@ -3,7 +3,8 @@ import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
 import { autocommitWrite } from './autocommit.ts';
 import type { Database, SqlDialect } from './database.ts';
-import { checkFormat, locateAndPrepare } from './format.ts';
+import { checkFormat, locateTable, prepareTables } from './format.ts';
+import { ambiguousTableError, APP_SCHEMA, qualifyTables } from './locate.ts';
 import { withOwnTurns } from './sqlite-turns.ts';
 import { changedRows } from './query.ts';
 import { statement } from './statement.ts';
@@ -106,6 +107,8 @@ export class SqlTable {
   readonly name: string;
   /** The statements that create the table, for your own migrations. */
   readonly schema: readonly string[];
+  /** Whether the table holds no lasting data, so that an empty one may replace it. */
+  isDisposable = false;
   #isChecked = false;
   #check: { readonly done: Promise<unknown>; readonly sharedUntil: number } | null = null;
 
@@ -141,7 +144,11 @@ export class SqlTable {
    * @param schema - the statements for this table and its related tables and indexes
    */
   async create(schema = this.schema): Promise<void> {
-    await locateAndPrepare(this.database, schema, true);
+    const { database, name, isDisposable } = this;
+    const { qualifier, isOffPath } = await locateTable(database, name);
+    // The statements use the name as it was given, so a new table on the path would hide the app's.
+    if (isOffPath && !isDisposable) throw ambiguousTableError(name, [APP_SCHEMA], 'that is not on the search path');
+    await prepareTables(database, qualifyTables(schema, isOffPath ? '' : qualifier), undefined, isDisposable);
     this.#isChecked = true;
   }
 

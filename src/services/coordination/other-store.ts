@@ -1,6 +1,5 @@
-/**
- * Warns if one PostgreSQL database holds stores of both `connectPostgres` and `sqlStore`, which share no data or locks.
- */
+/** Keeps one PostgreSQL database from getting stores of both `connectPostgres` and `sqlStore` by mistake. */
+import { QuorateError } from '../../base/core/errors.ts';
 import { warn, type LogOptions } from '../../base/core/report.ts';
 import { isForbidden } from '../../io/sql/errors.ts';
 import type { Row } from '../../io/sql/query.ts';
@@ -26,7 +25,7 @@ const TABLE_PREFIX_SQL = "left(c.relname, -length('_head'))";
 
 /**
  * The SQL fragments that find each kind of store in the catalog. `where` matches the store's main table, `location`
- * describes it for the warning, and `hasDefaultName` tests whether it has the default name.
+ * describes it for messages, and `hasDefaultName` tests whether it has the default name.
  */
 const STORE_KINDS = {
   connectPostgres: {
@@ -47,23 +46,25 @@ const STORE_KINDS = {
 } as const;
 
 /**
- * Creates a store's tables, and warns if the database is used with both `connectPostgres` and `sqlStore`. The two keep
- * separate tables, so their locks do not exclude each other. Compatibility: the other store is recognised by its table
- * names. Do not extend this check to other kinds of store.
+ * Creates a store's tables, unless the database has a store of the other kind and the user has not asked for a second
+ * one. The two keep separate tables, so their locks do not exclude each other. An existing pair opens with a warning.
  *
  * @param create - creates the tables that are missing
+ * @throws QuorateError with code `invalid-option`
  */
-export async function createAndWarnOfOtherStore(target: StoreTarget, create: () => Promise<void>): Promise<void> {
+export async function createUnlessOtherStore(target: StoreTarget, create: () => Promise<void>): Promise<void> {
   const { opener, isNamed } = target;
+  if (isNamed) return create();
   const { other, option } = STORE_KINDS[opener];
   const describe = (location: string): string =>
     `the database has a store of ${other} in ${location}, and ${opener} shares no data with it, so a lock can have two owners and ids can repeat; ` +
     `use ${other} in all processes, or drop its tables once none uses it, or pass the option ${option} if you want two stores`;
   const before = await findOtherStore(target);
+  if (before?.isOwnMissing === true) throw new QuorateError('invalid-option', describe(before.location));
   await create();
   // Another process may have created the other store meanwhile.
   const found = before ?? (await findOtherStore(target));
-  if (found !== undefined && (found.isOwnMissing || !isNamed)) warn(target, 'unsafe-setting', describe(found.location));
+  if (found !== undefined) warn(target, 'unsafe-setting', describe(found.location));
 }
 
 interface OtherStore {

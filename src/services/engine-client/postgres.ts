@@ -13,7 +13,6 @@ import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.ts';
 import { readPostgresUrl } from '../../io/sql/postgres-url.ts';
 import { drainStatements } from '../../io/sql/pool-share.ts';
 import { SharedListener } from '../../io/sql/shared-listen.ts';
-import { warnOfSecurity } from '../../io/sql/url-security.ts';
 import type { LinkOptions } from './link.ts';
 
 /** How long `close` waits for aborted statements to stop on the server. */
@@ -42,7 +41,6 @@ export async function openWithPool<Engine extends { createTables(): Promise<void
   const open = (size: number): PostgresClient => new PostgresClient(driver, { ...settings, url, prepares: true }, size);
   const connections = { ...openConnections(open, max, settings.clock), schema, log: options.log };
   try {
-    warnOfSecurity(options, connections.securityWarning);
     const engine = create(connections);
     await withTimeout({ clock: settings.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'postgres' }, () =>
       engine.createTables(),
@@ -63,7 +61,7 @@ export function openConnections(
   max: number,
   clock: Clock,
   share = max,
-): Connections & { readonly close: () => Promise<void>; readonly securityWarning: string | undefined } {
+): Connections & { readonly close: () => Promise<void> } {
   const client = open(max);
   const connect: Connect = () => client.reserve();
   const forUser: Connect = () => client.reserve(true);
@@ -88,7 +86,6 @@ export function openConnections(
   for (const pool of [client, userHandle]) poolListeners.set(pool, listener);
   return {
     database,
-    securityWarning: client.securityWarning,
     forUser: registerPool(userHandle, database.through(forUser), userPool),
     listen: listener.listen,
     async close() {

@@ -11,7 +11,6 @@ const tables = {
   what: 'queue',
   schema: ['CREATE TABLE IF NOT EXISTS a (id)'],
   lastTable: 'a',
-  isDurable: true,
   sessionOf: (query: DriverQuery) => query,
 };
 const work = (query: DriverQuery) => statement('postgres', 'UPDATE')(query);

@@ -20,8 +20,7 @@ import { mysqlDatabase, postgresConnector, postgresDatabase } from '../../../io/
 import { connectOnce, knownPoolOf, poolOf, shareOf } from '../../../io/sql/pools.ts';
 import { loadPostgres, PostgresClient } from '../../../io/sql/postgres-client.ts';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.ts';
-import { securityWarningOf, withoutVerificationFlags } from '../../../io/sql/url-security.ts';
-import { parametersOf, readUrlTls } from '../../../io/sql/url-tls.ts';
+import { checkMysqlSsl, parametersOf, readUrlTls, withoutVerificationFlags } from '../../../io/sql/url-tls.ts';
 import { openConnections } from '../../engine-client/postgres.ts';
 import { createPgPool, readPgTls } from './pg-pool.ts';
 import { PoolSockets } from './pool-sockets.ts';
@@ -32,8 +31,6 @@ import { shownScheme, type UrlSource } from './url.ts';
 export interface OpenedDatabase extends Connections {
   /** Closes its connections. */
   readonly close: () => Promise<void>;
-  /** Describes the security parameters of the URL that are not enforced. The caller logs it. */
-  readonly securityWarning?: string | undefined;
 }
 
 export interface PoolSettings extends ServerOptions {
@@ -109,13 +106,11 @@ const postgresDrivers: Drivers = {
   pg: withSearchPath(async (url, settings) => {
     const config = { max: settings.maxConnections, connectionTimeoutMillis: CONNECT_TIMEOUT_MS };
     const pg = await loadPg();
-    const target = readPgTls(url, checkEngineTls(settings.tls));
-    const pool = createPgPool(pg, target, config);
+    const pool = createPgPool(pg, readPgTls(url, checkEngineTls(settings.tls)), config);
     const sockets = new PoolSockets(settings.clock);
     pool.on('connect', (client) => sockets.add((client as Pg.Client).connection.stream as Socket));
     return {
       ...borrowConnections(postgresDatabase(pool, pickOptions(settings, 'clock'))),
-      securityWarning: securityWarningOf(url, target.ssl),
       close: () => sockets.closeAfter(pool.end(), () => probePostgres(new pg.Client(pool.options))),
     };
   }),
@@ -169,9 +164,9 @@ const mysqlDrivers: Drivers = {
     pool.pool.on('connection', (connection) => sockets.add((connection as unknown as { stream: Socket }).stream));
     // The driver's parsed settings also cover its own `ssl` formats.
     const { connectionConfig } = pool.pool.config as { readonly connectionConfig: Mysql.ConnectionOptions };
+    if (isForDriver) checkMysqlSsl(address, Object(connectionConfig.ssl) as object);
     return {
       ...borrowConnections(mysqlDatabase(pool, pickOptions(settings, 'clock'))),
-      securityWarning: securityWarningOf(address, connectionConfig.ssl ?? false),
       close: () => sockets.closeAfter(pool.end(), () => probeMysql(createConnection, options, connectionConfig)),
     };
   },

@@ -1,18 +1,26 @@
 /**
- * Determines which schemas hold an app's tables, and which kind of key-value store the app uses. On PostgreSQL the
- * store is either a schema of its own, or plain tables beside those of jobs, streams and sagas.
+ * Determines which schemas hold an app's tables, by the rule of `io/sql/locate.ts`, and which kind of key-value store
+ * the app uses. On PostgreSQL the store is either that of `connectPostgres`, or the plain tables of `sqlStore`.
  */
 import { QuorateError } from '../../../base/core/errors.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
 import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.ts';
 import { localBounds, type Database } from '../../../io/sql/database.ts';
 import { classifySqlError } from '../../../io/sql/errors.ts';
-import { warnOfLostData } from '../../../io/sql/format.ts';
-import { findInPostgres, qualifierIn } from '../../../io/sql/locate.ts';
-import { setsUpConnections } from '../../../io/sql/pools.ts';
+import { lostDataError } from '../../../io/sql/format.ts';
+import {
+  ambiguousTableError,
+  APP_SCHEMA,
+  findMysqlDatabase,
+  findTable,
+  hasOwnPath,
+  listSchemas,
+  qualifierIn,
+  schemaHas,
+  type Schema,
+} from '../../../io/sql/locate.ts';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.ts';
-import type { Query, Row } from '../../../io/sql/query.ts';
-import { textOrNull } from '../../../io/sql/template.ts';
+import type { Query } from '../../../io/sql/query.ts';
 import { createSchemaSql } from '../../coordination/postgres/schema.ts';
 import { storeSchemaOf } from '../../coordination/sql/tables.ts';
 import { appTableNames, type ServerLocation } from './location.ts';
@@ -21,12 +29,10 @@ import { appTableNames, type ServerLocation } from './location.ts';
 export interface TableNaming {
   readonly schema: string | undefined;
   readonly prefix: string | undefined;
-  /** Whether the app is opened by a URL, and not on the user's own `Database`. */
-  readonly isUrl: boolean;
 }
 
-export function parseTableNaming({ url, prefix }: ServerLocation): TableNaming {
-  return { schema: url.startsWith('postgres') ? readPostgresUrl(url).schema : undefined, prefix, isUrl: true };
+export function parseTableNaming({ url, schema, prefix }: ServerLocation): TableNaming {
+  return { schema: schema ?? (url.startsWith('postgres') ? readPostgresUrl(url).schema : undefined), prefix };
 }
 
 export type AppPartName = keyof ReturnType<typeof appTableNames>;
@@ -34,104 +40,73 @@ export type AppPartName = keyof ReturnType<typeof appTableNames>;
 export interface Layout {
   /** The schema that has the tables of a part, or will get them. SQLite has none. */
   readonly schemaOf: (part: AppPartName) => string | undefined;
-  /**
-   * Whether the key-value store has its own schema named after the prefix, as `connectPostgres` creates it, rather than
-   * plain tables beside the app's other tables.
-   */
+  /** Whether the key-value store is that of `connectPostgres`, in the schema that is named after the prefix. */
   readonly hasStoreSchema: boolean;
   /** Call it once all tables exist, so that a later start can notice if they are gone. */
   readonly markComplete?: () => Promise<void>;
 }
 
-/** One schema, as described by the PostgreSQL catalog. */
-interface Schema {
-  readonly name: string;
-  /** The schema's index in the search path; `null` if it is not on the path. */
-  readonly position: number | null;
-  readonly writable: boolean;
-  /** Whether a role has the same name, which puts the schema first in that role's default search path. */
-  readonly personal: boolean;
+interface AppSchema extends Schema {
   /** Whether the schema holds a `connectPostgres` store. */
   readonly store: boolean;
   readonly comment: string | null;
   /** Whether this role has the permissions of the schema's owner. */
   readonly owned: boolean;
-  /** The parts of this app that have tables in the schema, separated by spaces. */
-  readonly parts: string | null;
 }
 
-const LIST_SCHEMAS_SQL = `SELECT nspname::text AS name, array_position(current_schemas(false), nspname) AS position,
-    has_schema_privilege(n.oid, 'CREATE') AS writable, to_regrole(quote_ident(nspname)) IS NOT NULL AS personal,
-    EXISTS (SELECT FROM pg_proc WHERE pronamespace = n.oid AND proname = 'next_revision') AS store,
-    obj_description(n.oid, 'pg_namespace') AS comment, pg_has_role(nspowner, 'USAGE') AS owned,
-    (SELECT string_agg(key, ' ') FROM json_each_text($1::text::json)
-      JOIN pg_class ON relname = value::name AND relnamespace = n.oid) AS parts
-  FROM pg_namespace n ORDER BY position, name`;
+const APP_SCHEMA_COLUMNS = `, obj_description(n.oid, 'pg_namespace') AS comment, pg_has_role(nspowner, 'USAGE') AS owned,
+  EXISTS (SELECT FROM pg_proc WHERE pronamespace = n.oid AND proname = 'next_revision') AS store`;
 
-/** Whether a store can be created in the schema `$1` without changing name resolution for the user's statements. */
-const CAN_CREATE_STORE_SQL = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL AND current_setting('search_path') !~* ('\\m' || $1 || '\\M')
+/** Whether the schema `$1` is empty or can be created, and no statement of the user would find names in it. */
+const IS_SCHEMA_FREE_SQL = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL AND current_setting('search_path') !~* ('\\m' || $1 || '\\M')
   AND COALESCE((SELECT has_schema_privilege(n.oid, 'CREATE') AND NOT EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid)
     FROM pg_namespace n WHERE nspname = $1), has_database_privilege(current_database(), 'CREATE'))`;
 
+const isSchemaFree = async (query: Query, name: string): Promise<boolean> =>
+  (await query(IS_SCHEMA_FREE_SQL, [name])).length > 0;
+
 const LOCK_TIMEOUT_MS = 5000;
 
-/** The SQL comment that marks a store's schema as part of an app, whose other tables are in a different schema. */
+/** The SQL comment on a store's schema, which shows that the other tables of an app have existed. */
 const APP_COMMENT = 'The store of a quorate app. Back it up together with the other tables of the app.';
 
-const hasPart = (schema: Schema | undefined, part: AppPartName): boolean => schema?.parts?.includes(part) === true;
-const hasApp = (schema: Schema): boolean =>
-  hasPart(schema, 'jobs') && hasPart(schema, 'streams') && hasPart(schema, 'transactions');
+/** The table by which each part is found. */
+function keyTablesOf(prefix: string | undefined): Record<AppPartName, string> {
+  const { store, jobs, streams, ...others } = appTableNames(prefix);
+  return { ...others, store: `${store}_head`, jobs: `${jobs}_jobs`, streams: `${streams}_records` };
+}
 
 /**
- * Finds the schemas of an app's tables. On PostgreSQL, the first process also decides whether the store gets its own
- * schema or plain tables, and creates it, so that later processes follow that choice.
+ * Finds the schemas of an app's tables. On PostgreSQL, the first process also chooses the schema and the kind of store,
+ * and creates them, so that later processes follow that choice.
+ *
+ * @throws QuorateError with code `missing-table` if a part of the app is lost, or `invalid-option` if it is ambiguous
  */
 export async function prepareLayout(database: Database, naming: TableNaming, logging: LogOptions): Promise<Layout> {
   if (database.dialect !== 'postgres') {
     const schema = await database.connection((query) => findSchema(database, query, naming));
     return { schemaOf: () => schema, hasStoreSchema: false };
   }
-  const scan = (): Promise<SchemaScan> => database.connection((query) => scanSchemas(database, query, naming));
-  let result = await scan();
-  const loss = describeDataLoss(result, naming);
-  if (result.store === undefined) {
-    // Decide under an advisory lock: processes with different database roles could otherwise create different kinds of
-    // store concurrently.
-    const choose = async (query: Query): Promise<void> => {
-      await query(`SELECT ${SET_IDLE_TIMEOUT}, pg_advisory_xact_lock(hashtext('quorate app'))`);
-      const { store, mainSchema } = await scanSchemas(database, query, naming);
-      if (store === undefined) await createStore(query, mainSchema, naming);
-    };
-    await database.transaction(choose, localBounds('BEGIN ISOLATION LEVEL READ COMMITTED')).catch((error: unknown) => {
+  // Decide under an advisory lock: processes with different database roles could otherwise choose differently.
+  const create = async (query: Query): Promise<void> => {
+    await query(`SELECT ${SET_IDLE_TIMEOUT}, pg_advisory_xact_lock(hashtext('quorate app'))`);
+    const locked = await scanSchemas(query, naming);
+    if (locked.store === undefined || locked.needsAppSchema) await createApp(query, locked, naming);
+  };
+  let scan = await database.connection((query) => scanSchemas(query, naming));
+  if (scan.loss !== undefined) throw scan.loss;
+  if (scan.store === undefined || scan.needsAppSchema) {
+    await database.transaction(create, localBounds('BEGIN ISOLATION LEVEL READ COMMITTED')).catch((error: unknown) => {
       if (classifySqlError(error) !== 'duplicate') throw error; // another opener was faster
     });
-    result = await scan();
+    scan = await database.connection((query) => scanSchemas(query, naming));
   }
-  if (loss !== undefined) warnOfLostData(logging, loss);
-  const problem = layoutWarningOf(result, naming);
-  if (problem !== undefined) warn(logging, 'unsafe-setting', problem);
+  if (scan.warning !== undefined) warn(logging, 'unsafe-setting', scan.warning);
   return {
-    schemaOf: (part) => result.schemaOf(part).name,
-    hasStoreSchema: result.store === 'schema',
-    markComplete: () => markStoreSchema(database, result),
+    schemaOf: (part) => scan.schemaOf(part).name,
+    hasStoreSchema: scan.store === 'schema',
+    markComplete: () => markStoreSchema(database, scan),
   };
-}
-
-/**
- * Describes a partial loss of the app's data: either the store or all other tables are missing. That can happen when a
- * migration tool or a dump covers only one of the two schemas. Returns `undefined` if nothing is missing.
- */
-function describeDataLoss(
-  { mainSchema, store, storeSchema, others }: SchemaScan,
-  { prefix = 'quorate' }: TableNaming,
-): string | undefined {
-  // Only `openApp` creates the rate limit table along with the others. If it is missing, the jobs, streams and sagas
-  // were opened separately, and there may never have been a store.
-  if (store === undefined && hasApp(mainSchema) && hasPart(mainSchema, 'limits'))
-    return `the schema ${mainSchema.name} has the app's jobs, streams and sagas, but its store of keys, locks and id counters is missing there and in the schema ${prefix}`;
-  if (storeSchema?.comment === APP_COMMENT && !hasPart(mainSchema, 'jobs') && others.length === 0)
-    return `the schema ${prefix} has an app's store, but the app's other tables are missing in the schema ${mainSchema.name}`;
-  return undefined;
 }
 
 async function markStoreSchema(database: Database, { store, storeSchema }: SchemaScan): Promise<void> {
@@ -141,103 +116,107 @@ async function markStoreSchema(database: Database, { store, storeSchema }: Schem
   await database.connection((query) => query(text)).catch(() => {});
 }
 
-/** The schema of an app, or the one that it would be created in. It changes nothing. */
+/** The schema of an app's jobs. It changes nothing. */
 export async function findSchema(database: Database, query: Query, naming: TableNaming): Promise<string | undefined> {
   if (database.dialect === 'sqlite') return undefined;
-  if (database.dialect === 'postgres') return (await scanSchemas(database, query, naming)).mainSchema.name;
-  return naming.schema ?? textOrNull((await query('SELECT DATABASE() AS name'))[0]?.['name']) ?? undefined;
+  if (database.dialect === 'postgres') return (await scanSchemas(query, naming)).schemaOf('jobs').name;
+  return naming.schema ?? findMysqlDatabase(database, query, keyTablesOf(naming.prefix).jobs);
 }
 
 interface SchemaScan {
-  /** The app's main schema, which holds its job tables. */
-  readonly mainSchema: Schema;
-  readonly schemaOf: (part: AppPartName) => Schema;
+  readonly schemaOf: (part: AppPartName) => AppSchema;
+  /** Whether the app is new, and the schema `quorate` is to be created for it. */
+  readonly needsAppSchema: boolean;
   /** Whether the app's store is in plain tables or in its own schema; `undefined` if it does not exist yet. */
   readonly store: 'tables' | 'schema' | undefined;
   /** The schema named after the prefix, if it holds a `connectPostgres` store. */
-  readonly storeSchema: Schema | undefined;
-  /** The other schemas that hold an app with this prefix. */
-  readonly others: readonly Schema[];
-  /** The schema in `others` that this process would use if `mainSchema` had no tables. */
-  readonly shadowed: Schema | undefined;
+  readonly storeSchema: AppSchema | undefined;
+  /** Whether jobs, streams and sagas all have tables. */
+  readonly isComplete: boolean;
+  /** Set if the store or all other tables are gone, as when a migration tool or a dump covers only one schema. */
+  readonly loss: QuorateError | undefined;
+  readonly warning: string | undefined;
 }
 
 /** Reads the PostgreSQL catalog to find the schema of each part, and any other apps with the same prefix. */
-async function scanSchemas(
-  database: Database,
-  query: Query,
-  { schema, prefix = 'quorate' }: TableNaming,
-): Promise<SchemaScan> {
-  const names = appTableNames(prefix);
-  const tables = {
-    ...names,
-    store: `${names.store}_head`,
-    jobs: `${names.jobs}_jobs`,
-    streams: `${names.streams}_records`,
+async function scanSchemas(query: Query, naming: TableNaming): Promise<SchemaScan> {
+  const { schema, prefix = 'quorate' } = naming;
+  const tables = keyTablesOf(prefix);
+  const all = await listSchemas<AppSchema>(query, Object.values(tables), APP_SCHEMA_COLUMNS);
+  const schemaNamed = (name: string): AppSchema | undefined => all.find((each) => each.name === name);
+  const has = (each: Schema, part: AppPartName): boolean => schemaHas(each, tables[part]);
+  const hasApp = (each: Schema): boolean => has(each, 'jobs') && has(each, 'streams') && has(each, 'transactions');
+  const first = schema === undefined ? all.find(({ position }) => position !== null) : schemaNamed(schema);
+  const appSchema = schemaNamed(APP_SCHEMA);
+  const find = (part: AppPartName): AppSchema | undefined => {
+    if (schema === undefined) return findTable(all, tables[part]);
+    // Stored format: a role that may not create tables in the named schema can have some of its parts in `public`.
+    const searched = first?.writable === false && part !== 'jobs' ? [first, schemaNamed('public')] : [first];
+    return searched.find((each) => each !== undefined && has(each, part));
   };
-  const jobsTableLocation: Row =
-    schema === undefined ? await findInPostgres(query, tables.jobs, setsUpConnections(database)) : { schema };
-  const all = (await query(LIST_SCHEMAS_SQL, [JSON.stringify(tables)])) as unknown as readonly Schema[];
-  const schemaNamed = (name: unknown): Schema | undefined => all.find((each) => each.name === name);
-  const onPath = all.filter(({ position }) => position !== null);
-  const first = 'schema' in jobsTableLocation ? schemaNamed(jobsTableLocation['schema']) : onPath[0];
-  if (first === undefined) throw missingSchemaError(schema);
-  const path = schema === undefined ? onPath : [first, ...all.filter(({ name }) => name === 'public')];
+  const existing = find('jobs') ?? find('streams') ?? find('transactions') ?? find('store');
+  const isForAppSchema = existing === undefined && schema === undefined && !hasOwnPath(all);
+  const needsAppSchema = isForAppSchema && appSchema === undefined && (await isSchemaFree(query, APP_SCHEMA));
+  const main = (schema === undefined ? existing : first) ?? (isForAppSchema && appSchema?.writable ? appSchema : first);
+  if (main === undefined) throw missingSchemaError(schema);
+  // Rate limits hold no lasting data, so a table of `SqlRateLimiter` elsewhere on the path does not count.
+  const schemaOf = (part: AppPartName): AppSchema => (part === 'limits' ? main : (find(part) ?? main));
+
+  const others = all.filter((each) => each !== main && hasApp(each));
   const storeSchema = schemaNamed(prefix)?.store === true ? schemaNamed(prefix) : undefined;
-  // Compatibility: the store schema that version 0.3.0 created may precede the app's schema in the search path.
-  const isStoreFirst = schema === undefined && first === storeSchema;
-  const shadowed = isStoreFirst
-    ? path.find((each) => each !== first && hasApp(each))
-    : schemaNamed(jobsTableLocation['inherited']);
-  const mainSchema = isStoreFirst && !hasPart(first, 'jobs') ? (shadowed ?? first) : first;
-  // Look past the main schema for a part's tables only if this role cannot create tables in the main schema.
-  const searched = mainSchema.writable ? path.slice(0, path.indexOf(mainSchema) + 1) : path;
-  const schemaOf = (part: AppPartName): Schema =>
-    part === 'jobs' ? mainSchema : (searched.find((each) => hasPart(each, part)) ?? mainSchema);
-  const others = all.filter((each) => each !== mainSchema && hasApp(each));
-  // A new app takes over a store of `connectPostgres`, unless that belongs to another app.
-  const usesSchema =
-    storeSchema !== undefined && (hasApp(mainSchema) || others.every((each) => hasPart(each, 'store')));
-  const store = hasPart(schemaOf('store'), 'store') ? 'tables' : usesSchema ? 'schema' : undefined;
-  return { mainSchema, schemaOf, store, storeSchema, others, shadowed: others.find((each) => each === shadowed) };
+  /** Another app that uses the store in `storeSchema`. */
+  const storeUser = others.find((each) => !has(each, 'store'));
+  const hasPlainStore = has(schemaOf('store'), 'store');
+  const usesSchema = storeSchema !== undefined && (hasApp(main) || storeUser === undefined);
+  const store = hasPlainStore ? 'tables' : usesSchema ? 'schema' : undefined;
+  if (schema === undefined && !hasOwnPath(all) && appSchema?.position === null && hasApp(appSchema)) {
+    // An app with plain store tables was put there by name. Any other would be hidden by tables on the path.
+    const part = (['jobs', 'streams', 'transactions', 'store'] as const).find((each) => schemaOf(each) !== appSchema);
+    if (part !== undefined && !has(appSchema, 'store'))
+      throw ambiguousTableError(tables[part], [schemaOf(part).name], `the schema ${APP_SCHEMA} has an app too`);
+  }
+
+  let loss: QuorateError | undefined;
+  // Only `openApp` creates the rate limit table along with the others. Without it, there may never have been a store.
+  if (store === undefined && hasApp(main) && has(main, 'limits'))
+    loss = lostDataError(
+      `the schema ${main.name} has the app's jobs, streams and sagas, but its store of keys, locks and id counters is missing there and in the schema ${prefix}`,
+      `call createTables() of a sqlStore with the prefix ${main.name}.${prefix}_store`,
+    );
+  else if (store === 'schema' && storeSchema?.comment === APP_COMMENT && !all.some((each) => has(each, 'jobs')))
+    loss = lostDataError(
+      `the schema ${prefix} has an app's store, but the app's other tables are missing`,
+      `run COMMENT ON SCHEMA "${prefix}" IS NULL`,
+    );
+
+  // Stored format: 0.3.0 could split an app over two schemas, or let two apps share a store. Both still open.
+  const hiddenApp = others.find(({ position }) => position !== null);
+  let warning: string | undefined;
+  if (schema === undefined && main === storeSchema && main.position !== null && hiddenApp !== undefined)
+    warning = `this app has tables in two schemas: it uses those in ${main.name}, and does not see the jobs, records and sagas in ${hiddenApp.name}; follow "Recover a split app" in docs/guide/upgrading-older.md`;
+  else if (storeUser !== undefined && store === 'schema' && naming.prefix === undefined)
+    warning = `the apps in the schemas ${main.name} and ${storeUser.name} share the store in the schema quorate; add prefix=quorate to the URL to keep it so, or separate them as docs/guide/engines/app-sql.md shows`;
+  return { schemaOf, needsAppSchema, store, storeSchema, isComplete: hasApp(main), loss, warning };
 }
 
 /**
- * Creates the store's schema, or else its first table. That is enough for other processes to detect which kind of store
- * was chosen.
+ * Creates the app's schema, and the store's schema or else its first table. That is enough for other processes to
+ * detect the choice.
  */
-async function createStore(
-  query: Query,
-  mainSchema: Schema,
-  { prefix = 'quorate', isUrl }: TableNaming,
-): Promise<void> {
-  // Compatibility: a default setup gets the schema of `connectPostgres`, because existing programs call it with the
-  // app's URL to share the app's locks.
-  const isDefaultSetup = isUrl && (mainSchema.writable ? mainSchema.name === 'public' : hasApp(mainSchema));
-  if (isDefaultSetup && (await query(CAN_CREATE_STORE_SQL, [prefix])).length > 0)
+async function createApp(query: Query, scan: SchemaScan, naming: TableNaming): Promise<void> {
+  if (scan.needsAppSchema) await query(`CREATE SCHEMA ${APP_SCHEMA}`);
+  const { schemaOf, store, isComplete } = scan.needsAppSchema ? await scanSchemas(query, naming) : scan;
+  if (store !== undefined) return;
+  const [{ name, writable }, { prefix = 'quorate' }] = [schemaOf('store'), naming];
+  // The database's default app gets the store of `connectPostgres`, so that both share their locks.
+  const isDefaultApp = writable ? name === APP_SCHEMA || name === 'public' : isComplete;
+  if (isDefaultApp && (await isSchemaFree(query, prefix)))
     return void (await query(createSchemaSql(prefix, LOCK_TIMEOUT_MS)));
-  if (!mainSchema.writable) {
+  if (!writable) {
     const remedy = 'grant it CREATE on that schema, or open the app once with a role that has this permission';
-    throw new QuorateError(
-      'no-permission',
-      `this role may not create the app's tables in the schema ${mainSchema.name}; ${remedy}`,
-    );
+    throw new QuorateError('no-permission', `this role may not create the app's tables in the schema ${name}; ${remedy}`);
   }
-  await query(storeSchemaOf('postgres', qualifierIn('postgres', mainSchema.name) + appTableNames(prefix).store)[0]!);
-}
-
-/** Describes a layout that is probably a mistake: one app split over two schemas, or two apps that share a store. */
-function layoutWarningOf({ mainSchema, store, others, shadowed }: SchemaScan, naming: TableNaming): string | undefined {
-  const guide = 'docs/guide/engines/app-sql.md';
-  if (shadowed !== undefined && hasApp(mainSchema))
-    return `this app has tables in two schemas: it uses those in ${mainSchema.name}, and does not see the jobs, records and sagas in ${shadowed.name}; follow "Recover a split app" in docs/guide/upgrading.md`;
-  const visibleApp = others.find(({ position, personal }) => position !== null || personal);
-  if (visibleApp !== undefined && !hasPart(mainSchema, 'jobs') && naming.schema === undefined)
-    return `a new app is created in the schema ${mainSchema.name}, separate from the app in ${visibleApp.name}; if they should be one, name its schema as ${guide} shows`;
-  const sharingApp = others.find((each) => !hasPart(each, 'store'));
-  if (sharingApp !== undefined && store === 'schema' && naming.prefix === undefined)
-    return `the apps in the schemas ${mainSchema.name} and ${sharingApp.name} share the store in the schema quorate; add prefix=quorate to the URL to keep it so, or separate them as ${guide} shows`;
-  return undefined;
+  await query(storeSchemaOf('postgres', qualifierIn('postgres', name) + appTableNames(prefix).store)[0]!);
 }
 
 function missingSchemaError(name: string | undefined): QuorateError {

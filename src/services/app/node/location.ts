@@ -24,6 +24,8 @@ export interface ServerLocation {
   /** Replaces `quorate` in table names, and `quorate:` in Redis keys. */
   readonly prefix: string | undefined;
   readonly tls: EngineTlsOptions | undefined;
+  /** The schema, if the URL's `prefix` names one. */
+  readonly schema?: string;
 }
 
 /** A database that the user has opened. */
@@ -62,9 +64,11 @@ export async function readAppUrl(input: unknown, source = URL_ARGUMENT): Promise
   if (!isRedis && !/^(postgres|postgresql|mysql|mariadb):/.test(text))
     throw source.error(`${source.name} must be like ${URL_FORMATS}, found ${shownScheme(text)}`);
   const url = await readStoreUrl(text, ['prefix'], source);
-  const { prefix } = url.parameters;
-  if (!isRedis) checkPrefix(prefix, source);
-  return { engine: isRedis ? 'redis' : 'sql', url: driverUrl(url), prefix, tls: url.tls };
+  const given = url.parameters['prefix'];
+  if (isRedis) return { engine: 'redis', url: driverUrl(url), prefix: given, tls: url.tls };
+  const [, schema, prefix = given] = /^([\w-]+)\.(.*)$/.exec(given ?? '') ?? [];
+  checkPrefix(prefix, source);
+  return { engine: 'sql', url: driverUrl(url), ...(schema !== undefined && { schema }), prefix, tls: url.tls };
 }
 
 /** The location of an app in the user's database. @param input - the option `prefix` @throws InvalidOptionError */

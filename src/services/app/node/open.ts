@@ -30,6 +30,7 @@ export function openApp<State extends AnyState = never>(
  *
  * @param database - what `postgresDatabase`, `mysqlDatabase` or `sqliteDatabase` returns
  * @throws QuorateError with code `not-supported` for the options `state`, `tls` and `encryption`
+ * @throws QuorateError with code `missing-table` if tables were lost, or `invalid-option` if their schema is ambiguous
  * @throws QuorateError with code `no-permission`, `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  */
 export function openApp(
@@ -40,10 +41,9 @@ export function openApp(
  * Opens all parts of an application on the engine that a URL names, and loads only that engine. On a database server it
  * creates missing tables. A member or a client resolves without waiting for a leader.
  *
- * On PostgreSQL, an app adopts an existing `connectPostgres` store, in the schema `quorate` or the one that `prefix`
- * names. A new app in `public` that is opened with a URL creates such a store, provided that its role has permission,
- * and that the schema is neither named after a role nor on the search path. The choice is made at the first start, and
- * all later processes follow it. A dump of such an app must include both schemas.
+ * On PostgreSQL, an app stays where its tables are, and adopts an existing `connectPostgres` store. A new app goes into
+ * the schema `quorate`, unless it names a schema or its connection has a search path of its own. It uses the first
+ * schema of the path instead if its role may not create `quorate`, or if a role has that name.
  *
  * If the schema `quorate` already has such a store and your role is also named `quorate`, the store's tables
  * `sessions`, `entries` and `store` shadow your own tables with those names. Qualify yours with their schema, as in
@@ -54,6 +54,7 @@ export function openApp(
  * @throws QuorateError with code `invalid-option` for an invalid URL, or for members on non-loopback addresses without
  *   `secret` or `tls`
  * @throws QuorateError with code `not-supported` for a `state` on an external database, or `sagas` on Redis
+ * @throws QuorateError with code `missing-table` if tables were lost
  * @throws QuorateError with code `missing-package`, `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  * @throws whatever `openMember` throws, such as `journal-mismatch` for a directory that another function, such as
  *   `openStore`, created

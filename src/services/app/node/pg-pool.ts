@@ -4,7 +4,7 @@ import { reasonOf } from '../../../base/core/reason.ts';
 import type { EngineTls } from '../../../io/client/tls.ts';
 import { isRefusedLogin } from '../../../io/sql/errors.ts';
 import { splitHosts } from '../../../io/sql/postgres-url.ts';
-import { forcesVerification, parametersOf, readUrlTls, type SecuredUrl } from '../../../io/sql/url-tls.ts';
+import { forcesVerification, hasVerificationFlag, parametersOf, readUrlTls, unenforcedError, type SecuredUrl } from '../../../io/sql/url-tls.ts';
 
 /**
  * Whether the URL or environment has TLS settings that `pg` interprets itself. These are left to `pg`: it verifies
@@ -22,10 +22,19 @@ function hasDriverTls(url: string): boolean {
 /**
  * Determines the TLS settings for a URL. Parameters that `pg` understands are normally left to it. Those that only
  * other clients use are converted to its `ssl` option.
+ *
+ * @throws QuorateError with code `invalid-option` for a security parameter that `pg` would ignore
  */
 export function readPgTls(url: string, tls: EngineTls | null): SecuredUrl {
-  const isForDriver = tls === null && !forcesVerification(url) && hasDriverTls(url);
-  return isForDriver ? { url, ssl: undefined } : readUrlTls(url, tls);
+  const secured = readUrlTls(url, tls);
+  const { require_auth, channel_binding, sslaccept } = Object.fromEntries(parametersOf(url));
+  if (require_auth) throw unenforcedError('require_auth', 'remove it, or install postgres@4');
+  // Channel binding protects against a man in the middle, as a verified certificate does.
+  if (channel_binding === 'require' && !(typeof secured.ssl === 'object' && secured.ssl.rejectUnauthorized))
+    throw unenforcedError('channel_binding', 'add tls=true or ca-file=FILE, or install postgres@4');
+  const needsConversion = tls !== null || forcesVerification(url) || hasVerificationFlag(url);
+  const isForDriver = !needsConversion && sslaccept !== 'accept_invalid_certs';
+  return isForDriver && hasDriverTls(url) ? { url, ssl: undefined } : secured;
 }
 
 /** Creates a `pg` pool, and adds two features that the driver lacks: multi-host URLs, and optional TLS. */

@@ -2,12 +2,11 @@ import { checkNumber, pickOptions } from '../../../base/core/options.ts';
 import { withTimeout } from '../../../base/waiting/index.ts';
 import { borrowConnections, engineError, type Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
-import { prepareOrWarn, prepareTables } from '../../../io/sql/format.ts';
+import { prepareTables } from '../../../io/sql/format.ts';
 import { qualifierIn } from '../../../io/sql/locate.ts';
 import { knownPoolOf, shareOf } from '../../../io/sql/pools.ts';
 import { withSeparateShare, scopeToCall } from '../../../io/sql/pool-share.ts';
 import { betweenUserStatements } from '../../../io/sql/sqlite-turns.ts';
-import { warnOfSecurity } from '../../../io/sql/url-security.ts';
 import { SqlRateLimiter } from '../../../traffic/resilience/fleet/sql-rate-limiter.ts';
 import { limitTable } from '../../../traffic/resilience/fleet/sql-store.ts';
 import { postgresStoreOn } from '../../coordination/postgres/connect.ts';
@@ -33,7 +32,7 @@ const POOL_SIZE = 10;
 export async function openSql(location: ServerLocation, options: AppOptions): Promise<AppEngine> {
   const maxConnections = checkNumber('poolSize', options.poolSize ?? POOL_SIZE, { min: MIN_CONNECTIONS });
   const settings = { ...pickOptions(options, COMMON_KEYS), tls: location.tls ?? false, maxConnections };
-  const { close, securityWarning, ...pool } = await openPool(location.url, {
+  const { close, ...pool } = await openPool(location.url, {
     ...settings,
     source: URL_ARGUMENT,
     creates: true,
@@ -44,8 +43,6 @@ export async function openSql(location: ServerLocation, options: AppOptions): Pr
     const naming = parseTableNaming(location);
     forUser.qualifier = qualifierIn(database.dialect, naming.schema);
     const parts = await openParts(pool, naming, options);
-    // Warn only after a successful open. Failed attempts are retried, and each would repeat the warning.
-    warnOfSecurity(options, securityWarning);
     if (database.dialect !== 'sqlite') forUser.beginTimeoutMs = options.timeoutMs ?? 30_000;
     return { ...parts, database: forUser, close: createEngineCloser(parts, close) };
   } catch (error) {
@@ -60,9 +57,8 @@ export async function openOnDatabase(
   options: AppOptions,
 ): Promise<AppEngine> {
   allowExtraConnections(database);
-  const { log } = options;
-  const pool = borrowConnections(database.dialect === 'sqlite' ? betweenUserStatements(database, { log }) : database);
-  const parts = await openParts(pool, { schema, prefix, isUrl: false }, options);
+  const pool = borrowConnections(database.dialect === 'sqlite' ? betweenUserStatements(database) : database);
+  const parts = await openParts(pool, { schema, prefix }, options);
   return { ...parts, database, close: createEngineCloser(parts) };
 }
 
@@ -99,7 +95,7 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
       ? undefined
       : sqlStoreOn(poolFor('store'), { ...storeOptions, prefix: tables.store });
     for (const part of [jobs, streams, tableStore]) await part?.createTables();
-    await prepareOrWarn(database, transactions.schema, options);
+    await prepareTables(database, transactions.schema, options);
     await transactions.createTables();
     await createIfAllowed(database, limitTable(database, tableOf('limits')).schema);
     await markComplete?.();
@@ -114,5 +110,5 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
 
 /** Creates an optional table, and ignores errors. The table's first user retries, and reports any failure. */
 async function createIfAllowed(database: Database, schema: readonly string[]): Promise<void> {
-  await prepareTables(scopeToCall(database), schema).catch(() => {});
+  await prepareTables(scopeToCall(database), schema, undefined, true).catch(() => {});
 }

@@ -58,7 +58,7 @@ export async function readStoreUrl(
     );
   const params = new QueryParameters(query, source);
   const parameters: Record<string, string | undefined> = {};
-  const secrets = knownParameters.includes('secret') ? await params.takeFiles('secret') : [];
+  const secrets = knownParameters.includes('secret') ? await params.takeSecrets('secret') : [];
   for (const name of knownParameters) parameters[name] = params.take(name) ?? (await params.takeFile(name));
   const password = (await params.takeFile('password')) ?? (secret && percentDecode(secret, source));
   const tls = await readTlsOptions(params, source);
@@ -120,10 +120,10 @@ class QueryParameters {
     return text.replace(/[\r\n]+$/, '');
   }
 
-  /** As `takeFile`, for a parameter that may repeat. */
-  async takeFiles(name: string): Promise<string[]> {
+  /** Reads a secret from each `NAME-file`, without surrounding whitespace, as `--secret-file` does. */
+  async takeSecrets(name: string): Promise<string[]> {
     const first = await this.takeFile(name);
-    return first === undefined ? [] : [first, ...(await this.takeFiles(name))];
+    return first === undefined ? [] : [first.trim(), ...(await this.takeSecrets(name))];
   }
 }
 

@@ -14,16 +14,12 @@ import { createLogin } from './login.ts';
 
 /** Options of {@link connectNats}. */
 export interface NatsOptions extends ServerStoreOptions {
-  /** The URLs of the servers, such as `['nats://host:4222']`. JetStream must be enabled on the servers. */
+  /** The URLs of the servers, such as `['nats://host:4222']`; `tls://` requires TLS. They must have JetStream enabled. */
   readonly servers: string | readonly string[];
   /** The name of the user. @defaultValue none */
   readonly username?: string;
   /** The password of the user. @defaultValue none */
   readonly password?: string;
-  /** @deprecated use `username` */
-  readonly user?: string;
-  /** @deprecated use `password` */
-  readonly pass?: string;
   /** A token, in place of username and password. @defaultValue none */
   readonly token?: string;
   /** The contents of a `.creds` file, used instead of `username` and `password`. @defaultValue none */
@@ -80,9 +76,9 @@ export const ACCESS_KEYS = 'servers username password token credentials nkey';
  */
 export async function connectNats(options: NatsOptions): Promise<CoordinationStore> {
   const { servers, bucket = 'quorate', replicas = 1, pollMs = 1000 } = checkOptions('options', options);
-  checkOptionKeys('connectNats', options, `${ACCESS_KEYS} user pass bucket replicas pollMs lazyConnect ${SERVER_KEYS}`);
+  checkOptionKeys('connectNats', options, `${ACCESS_KEYS} bucket replicas pollMs lazyConnect ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
-  const serverUrls = checkServers(servers);
+  checkServers(servers);
   if (!/^[\w-]+$/.test(bucket)) throw new InvalidOptionError('bucket', bucket, 'letters, digits, - and _');
   checkNumber('replicas', replicas, { min: 1, max: 5 });
   checkNumber('pollMs', pollMs, { min: 1 });
@@ -90,7 +86,7 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   const outline = { name: 'NATS', caps: CAPS, clock: settings.clock, methods: NatsEngine.prototype };
   return openAndStartStore(outline, options, async () => {
     const { link, headers, connection } = await openLink(options, settings, linkOptions);
-    const { max_payload: maxPayloadBytes = Infinity, tls_required, tls_available } = connection.info ?? {};
+    const { max_payload: maxPayloadBytes = Infinity } = connection.info ?? {};
     const warnUnsafe = (message: string): void => warn(options, 'unsafe-setting', message);
     const engine = new NatsEngine({
       ...settings,
@@ -103,14 +99,7 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
       hasWriteRace: hasWriteRace(connection.info),
       warn: warnUnsafe,
     });
-    const firstRequest = async (): Promise<void> => {
-      await engine.open();
-      if (serverUrls.some((server) => server.startsWith('tls:')) && tls_required !== true && tls_available !== true)
-        warnUnsafe(
-          'the NATS url has tls://, but the server offers no TLS, so nothing is encrypted; pass tls: true to require TLS',
-        );
-    };
-    return [engine, firstRequest];
+    return [engine, () => engine.open()];
   });
 }
 

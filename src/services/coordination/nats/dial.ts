@@ -17,8 +17,10 @@ export async function dial(
   { connect }: typeof Transport,
   servers: readonly string[],
   login: Login,
-  { tls, callTimeoutMs, random }: ServerSettings,
+  { tls: tlsOption, callTimeoutMs, random }: ServerSettings,
 ): Promise<Transport.NatsConnection> {
+  // The client ignores the scheme, and would send the login in plain text to a server that offers no TLS.
+  const tls = tlsOption ?? (servers.some((server) => /^tls:\/\//i.test(server)) ? {} : null);
   const options = {
     servers: [...servers],
     ...login,

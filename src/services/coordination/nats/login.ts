@@ -14,7 +14,7 @@ export type Login = Pick<Transport.ConnectionOptions, 'user' | 'pass' | 'token' 
  * @throws InvalidOptionError, whose message never includes a secret
  */
 export function createLogin({ credsAuthenticator, nkeyAuthenticator }: typeof Transport, options: NatsOptions): Login {
-  const { username: user = options.user, password: pass = options.pass, token, credentials, nkey } = options;
+  const { username: user, password: pass, token, credentials, nkey } = options;
   const authenticator: Transport.Authenticator[] = [];
   if (credentials !== undefined) {
     const parseSecret = (text: string) => credsAuthenticator(encoder.encode(`${text.replaceAll('\r', '')}\n`));

@@ -1,13 +1,11 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { warn } from '../../../base/core/report.ts';
 import { checkServerOptions } from '../../../io/client/settings.ts';
 import { checkUrl } from '../../../io/client/url.ts';
 import type { Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { loadPostgres } from '../../../io/sql/postgres-client.ts';
 import { readPostgresUrl } from '../../../io/sql/postgres-url.ts';
-import { warnOfSecurity } from '../../../io/sql/url-security.ts';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.ts';
 import type { CoordinationStore } from '../store.ts';
 import { createPool, type PoolOptions } from './connections.ts';
@@ -28,7 +26,8 @@ export interface PostgresOptions extends ServerStoreOptions {
   readonly query?: PostgresQuery;
   /**
    * The name of the schema for the store's tables: letters, digits and `_`. Missing tables are created. Stores in
-   * different schemas share no data.
+   * different schemas share no data. It is required if `url` has a `?schema=`, and to create a store beside one of
+   * `sqlStore`.
    *
    * @defaultValue `'quorate'`
    */
@@ -117,13 +116,12 @@ async function resolvePool(options: PostgresOptions, settings: Omit<PoolOptions,
   }
   const driver = await loadPostgres('connectPostgres with the option url');
   const address = readPostgresUrl(checkUrl(url, ['postgres', 'postgresql']));
-  if (address.schema !== undefined && options.schema === undefined) {
-    const problem = `the url names the schema ${address.schema}, but the store is in the schema quorate`;
-    warn(options, 'unsafe-setting', `${problem}; set the option schema to choose where it is`);
+  if (options.schema === undefined && (address.schema ?? 'quorate') !== 'quorate') {
+    const problem = `the url names the schema ${address.schema}, which does not select the store`;
+    const remedy = `pass schema: 'quorate' for the store that all such urls share, or another schema for a separate one (on the command line, prefix= in the url)`;
+    throw new QuorateError('invalid-option', `${problem}; ${remedy}`);
   }
-  const pool = createPool(driver, { ...settings, url: address.url });
-  warnOfSecurity(options, pool.securityWarning);
-  return pool;
+  return createPool(driver, { ...settings, url: address.url });
 }
 
 function checkSchema(schema: string): string {

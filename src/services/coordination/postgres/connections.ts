@@ -15,7 +15,7 @@ export interface PoolOptions extends PostgresClientOptions {
  * Creates a pool of lazily opened `postgres` connections. One listens for hints, one renews sessions (if at least three
  * are allowed), and the rest run other statements.
  */
-export function createPool(postgres: Postgres, options: PoolOptions): Pool & Pick<PostgresClient, 'securityWarning'> {
+export function createPool(postgres: Postgres, options: PoolOptions): Pool {
   const { maxConnections, channel, hint: onHint, report } = options;
   const mainClient = new PostgresClient(postgres, { ...options, prepares: true }, Math.max(maxConnections - 2, 1));
   const renewalClient = maxConnections > 2 ? new PostgresClient(postgres, options, 1) : mainClient;
@@ -34,7 +34,6 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool & Pic
     if (listening !== undefined) listen();
   };
   return {
-    securityWarning: mainClient.securityWarning,
     query: (text, values, signal) => mainClient.query(text, values, signal),
     urgentQuery: (text, values, signal) => {
       const renewalResult = renewalClient.query(text, values, signal);

@@ -43,7 +43,7 @@ function raiseSql(
 /**
  * Returns a `WITH` clause whose query `raised` raises the revision to the current time in microseconds. It records one
  * gap per server incarnation (the time between restarts or failovers), since only the first gap can contain lost
- * revisions. Compatibility: a store whose revisions began at 1 is not raised, since users may keep its tokens in 32-bit
+ * revisions. Stored format: a store whose revisions began at 1 is not raised, since users may keep its tokens in 32-bit
  * columns.
  */
 export function raiseToClockSql(context: RaiseContext, conditionSql: string, incarnationSql: string): string {

@@ -5,7 +5,7 @@
 import { QuorateError } from '../../../base/core/errors.ts';
 import { warn } from '../../../base/core/report.ts';
 import type { EngineCalls } from '../../../io/client/engine-calls.ts';
-import { createAndWarnOfOtherStore } from '../other-store.ts';
+import { createUnlessOtherStore } from '../other-store.ts';
 import { needsSchemaSetup } from '../../../io/sql/postgres-errors.ts';
 import { hasPrepareMark, markPrepared } from '../../../io/sql/prepared.ts';
 import { isInGapSql, raiseToClockSql, raiseToFloorSql, type RaiseContext } from './revision-gaps.ts';
@@ -158,7 +158,7 @@ export class StoreTables {
     const highestSeen = this.#highestRevision;
     const [found] = await send(`SELECT to_regclass('${table}') IS NOT NULL AS is_there`);
     const isMissing = found!['is_there'] !== true;
-    await createAndWarnOfOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, log }, async () => {
+    await createUnlessOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, log }, async () => {
       if (isMissing) await send(createSchemaSql(schema, this.#statements.lockTimeoutMs));
     });
     let store = await this.#readStore(send);

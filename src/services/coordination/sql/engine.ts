@@ -40,7 +40,7 @@ interface SqlEngineOptions {
    */
   readonly report?: Report;
   /** Wraps the creation of missing tables. */
-  readonly aroundCreation?: (create: () => Promise<void>) => Promise<void>;
+  readonly aroundCreation?: (create: () => Promise<void>, qualifier: string) => Promise<void>;
 }
 
 /** Opens or ends a session. Runs under the global write lock, with its own revision. */
@@ -81,7 +81,6 @@ export class SqlStoreEngine implements StoreEngine {
       what: 'store',
       schema: storeSchemaOf(dialect, prefix),
       lastTable: `${prefix}_entries`,
-      isDurable: true,
       aroundCreation,
       sessionOf: (query, qualifier) => new StoreTables(dialect, prefix, query, qualifier),
     });

@@ -7,7 +7,7 @@ import type { Database } from '../../../io/sql/database.ts';
 import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
 import type { StoreOptions } from '../background.ts';
 import { createStore, STORE_KEYS } from '../create-store.ts';
-import { createAndWarnOfOtherStore, type StoreTarget } from '../other-store.ts';
+import { createUnlessOtherStore, type StoreTarget } from '../other-store.ts';
 import type { CoordinationStore } from '../store.ts';
 import { SqlStoreEngine } from './engine.ts';
 
@@ -62,14 +62,14 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
   };
   const connections = { database: checkDatabase(database), listen: undefined, log: options.log };
   if (database.dialect !== 'postgres') return sqlStoreOn(connections, { ...options, prefix });
-  return sqlStoreOn(connections, { ...options, prefix }, (create) => createAndWarnOfOtherStore(target, create));
+  return sqlStoreOn(connections, { ...options, prefix }, (create, qualifier) => createUnlessOtherStore({ ...target, table: qualifier + target.table }, create));
 }
 
 /** Like {@link sqlStore}, on connections shared with other engines. */
 export function sqlStoreOn(
   connections: Connections,
   options: Omit<SqlStoreOptions, 'database'> & { readonly prefix: string },
-  aroundCreation?: (create: () => Promise<void>) => Promise<void>,
+  aroundCreation?: (create: () => Promise<void>, qualifier: string) => Promise<void>,
 ): SqlStore {
   const { prefix, pollMs, callTimeoutMs } = options;
   const engine = new SqlStoreEngine(connections, {

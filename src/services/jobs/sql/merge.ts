@@ -5,8 +5,7 @@
  * key.
  *
  * A merge request is a row in the table of wake-ups (`notes`) that names both a key (`line`) and a job (`path`). A
- * single-statement claim that sees such a row falls back to a transaction. Compatibility: release 0.4.0 treats it as a
- * plain wake-up, so both jobs run.
+ * single-statement claim that sees such a row falls back to a transaction.
  *
  * A job's `standing` is its position within its key, and `family` links it to its children; see `tables.ts`.
  */

@@ -58,7 +58,7 @@ export async function list(
 export async function due(session: JobSession, queue: string, limit: number): EngineResult<'dueSchedules'> {
   const name = sql`substr(line, ${qualify(dueIndexOf(queue), '').length + 1})`;
   const body = sql`(SELECT body ${fromSchedules(session, queue)} AND name = ${name})`;
-  // Compatibility: version 0.2.0 leaves the due-time row behind when it deletes a schedule, so skip rows that have no
+  // Stored format: version 0.2.0 leaves the due-time row behind when it deletes a schedule, so skip rows that have no
   // schedule.
   const earliest = sql`SELECT ${name} AS name, CASE WHEN full_at <= ${session.now} THEN ${body} END AS body, full_at
     FROM ${session.table('rates', 'by_order')} WHERE queue = ${dueIndexOf(queue)} AND ${body} IS NOT NULL ORDER BY full_at`;

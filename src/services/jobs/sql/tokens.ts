@@ -5,8 +5,8 @@
  * For a job with a key (its column `line` is set), each start inserts a wake-up row into the table `notes`, and the
  * token comes from that row's auto-increment number, its serial. This needs neither a lock nor a counter per key.
  *
- * For a job without a key, the token is at least the number of seconds since {@link EPOCH_MS}. Compatibility: that
- * value fits the 32-bit column `token`, which workers of older versions simply increment.
+ * For a job without a key, the token is at least the number of seconds since {@link EPOCH_MS}. That value fits
+ * the 32-bit column `token`.
  */
 import type { Row } from '../../../io/sql/query.ts';
 import { NOTHING } from '../../../io/sql/session.ts';
@@ -16,7 +16,7 @@ import { jobOf, type JobEntry } from './rows.ts';
 import type { JobSession } from './session.ts';
 
 /**
- * Compatibility: added to serial numbers, so that new tokens exceed those issued by release 0.2.0, whose token was
+ * Stored format: added to serial numbers, so that new tokens exceed those issued by release 0.2.0, whose token was
  * simply the job's claim count.
  */
 const SERIAL_OFFSET = 1000;

@@ -5,7 +5,8 @@ import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import type { LogOptions } from '../../../base/core/report.ts';
 import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.ts';
 import { autocommitWrite } from '../../../io/sql/autocommit.ts';
-import { locateAndPrepare } from '../../../io/sql/format.ts';
+import { locateTable, prepareTables } from '../../../io/sql/format.ts';
+import { APP_SCHEMA, qualifyTables } from '../../../io/sql/locate.ts';
 import type { Database, SqlDialect } from '../../../io/sql/database.ts';
 import { scopeToCall } from '../../../io/sql/pool-share.ts';
 import { withOwnTurns } from '../../../io/sql/sqlite-turns.ts';
@@ -97,6 +98,7 @@ export class PositionTable {
    * row if it is missing, then stores the offset at which reading continues, as decided by {@link resume}.
    *
    * @param first - returns the start offset for a new group
+   * @throws QuorateError with code `foreign-position` if the row is lost, until a seek says where to continue
    */
   async claim(
     claim: PositionClaim,
@@ -123,6 +125,8 @@ export class PositionTable {
     const found = await autocommitWrite(database, takeOwnership);
     let row = found;
     if (row === undefined) {
+      if (assignment.isCopy && (assignment.offset ?? 0) > 0 && newSeekOf(assignment, metadata) === null)
+        throw lostPositionError(table, claim, assignment.offset!);
       const offset = await startOf(assignment, metadata, first);
       row = await autocommitWrite(
         database,
@@ -162,9 +166,10 @@ export class PositionTable {
     const database = scopeToCall(this.database);
     const names = Array.from({ length: stream.partitions }, (_, partition) => rowName(stream, group, partition));
     const placeholders = names.map((_, at) => `$${at + 1}`).join(', ');
+    const { qualifier, name } = await this.#locate(names[0]!);
     const select = statement(
       database.dialect,
-      `SELECT name, place FROM ${await this.#tableFor(names[0]!)} WHERE name IN (${placeholders})`,
+      `SELECT name, place FROM ${qualifier}${name} WHERE name IN (${placeholders})`,
     );
     try {
       // In SQLite, an open transaction may be waiting for this read, so waiting for the connection could deadlock. Read
@@ -220,10 +225,16 @@ export class PositionTable {
 
   /** Creates the table if it is missing, and finds its schema. @param row - the name of any row of the group */
   async prepare(row: string): Promise<void> {
-    const [before, name] = [this.#table, await this.#tableFor(row)];
-    const schema = positionSchemaOf(this.database.dialect, name);
-    const { qualifier } = await locateAndPrepare(this.database, schema, undefined, this.#logging);
+    const [before, { qualifier, name }] = [this.#table, await this.#locate(row)];
+    const schema = qualifyTables(positionSchemaOf(this.database.dialect, name), qualifier);
+    await prepareTables(this.database, schema, this.#logging, true); // `claim` notices lost rows
     if (this.#table === before) this.#table = qualifier + name;
+  }
+
+  async #locate(row: string): Promise<{ readonly qualifier: string; readonly name: string }> {
+    const name = await this.#tableFor(row);
+    const isFixed = name.includes('.') || this.database.dialect === 'sqlite';
+    return { name, qualifier: isFixed ? '' : (await locateTable(scopeToCall(this.database), name)).qualifier };
   }
 
   /**
@@ -234,7 +245,7 @@ export class PositionTable {
     const [database, name] = [scopeToCall(this.database), this.#table];
     if (this.#qualifier === undefined || name.includes('.')) return name;
     const group = row.replace(/\d+$/, '');
-    const candidates = [this.#qualifier + name, name, ...(database.dialect === 'postgres' ? [`public.${name}`] : [])];
+    const candidates = [this.#qualifier + name, name, ...(database.dialect === 'postgres' ? [`public.${name}`, `${APP_SCHEMA}.${name}`] : [])];
     for (const table of candidates) {
       const select = statement(
         database.dialect,
@@ -276,6 +287,12 @@ async function startOf(
   if (newSeekOf(position, metadata) !== null) return 0;
   if (!position.isCopy && position.offset !== null) return position.offset;
   return Math.min(await first(), position.offset ?? Infinity, position.seek?.offset ?? Infinity);
+}
+
+function lostPositionError(table: string, { name }: PositionClaim, offset: number): QuorateError {
+  const problem = `the table ${table} has no position ${name}, although its group has reached offset ${offset}, so records could be applied twice`;
+  const remedy = "restore the table, or use the database of the group's other consumers; for a new database, call seek('start') on the group";
+  return new QuorateError('foreign-position', `${problem}; ${remedy}`);
 }
 
 function notOwnerError({ name }: PositionClaim): QuorateError {

@@ -77,7 +77,6 @@ export class SqlStreamEngine implements Engine.StreamEngine {
         ...schemaOf(dialect, prefix),
       ],
       lastTable: `${prefix}_records`,
-      isDurable: true,
       sessionOf: (query, qualifier) => {
         trackSession(connections.database, query);
         return new SqlSession(dialect, prefix, query, qualifier);

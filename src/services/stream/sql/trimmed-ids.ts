@@ -2,8 +2,8 @@
  * Remembers the custom (user-supplied) ids of trimmed records, so that their duplicates are still dropped.
  *
  * A record of an unversioned stream stores its digest (`customIdPathOf`) in the column `line`. A trim copies that value
- * to the `versions` table, which serves as a key-value store here. Compatibility: older releases know that table too,
- * so they delete these rows with the stream. Below, `PART` is a partition's id, and the column `place` is a record's
+ * to the `versions` table, which serves as a key-value store here. Its rows are deleted with the
+ * stream. Below, `PART` is a partition's id, and the column `place` is a record's
  * offset.
  *
  * | `path`                | `version`                                             |
@@ -53,7 +53,7 @@ async function readQueues(
   const values = await readVersions(session, paths);
   return parts.map((part) => {
     const get = (field: (typeof TRIM_FIELDS)[number]): number | undefined => values.get(trimPath(part, field));
-    // Compatibility: if `start` and `remembered` differ, release 0.4.0 made the last trim. It does not remember ids, so
+    // Stored format: if `start` and `remembered` differ, release 0.4.0 made the last trim. It does not remember ids, so
     // all ids up to that trim count as evicted.
     return { count: get('count') ?? 0, evictedAt: get(get('start') === get('remembered') ? 'evicted' : 'time') ?? -1 };
   });

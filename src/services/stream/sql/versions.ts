@@ -16,7 +16,6 @@ export class RowLockedError extends QuorateError {
     super('unavailable', 'an open transaction has appended to the key; try again when it has ended', {
       outcome: 'failed',
     });
-    this.name = 'Held'; // Compatibility: callers can see this name.
   }
 }
 

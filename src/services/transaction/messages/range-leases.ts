@@ -221,7 +221,9 @@ export function leaseTable(database: Database, name: string): SqlTable {
     `owner ${type} NOT NULL`,
     'renewals bigint NOT NULL',
   ];
-  return new SqlTable(database, inAppSchema(database, name), columns, null);
+  const table = new SqlTable(database, inAppSchema(database, name), columns, null);
+  table.isDisposable = true;
+  return table;
 }
 
 /** The leases of the ranges, in their order. */

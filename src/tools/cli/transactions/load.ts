@@ -5,7 +5,6 @@ import { hasTable } from '../../../io/sql/create.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { locate } from '../../../io/sql/locate.ts';
 import type { Query } from '../../../io/sql/query.ts';
-import { warnOfSecurity } from '../../../io/sql/url-security.ts';
 import { openPool, type OpenedDatabase, type PoolSettings } from '../../../services/app/node/databases.ts';
 import { usageError } from '../shell.ts';
 
@@ -19,10 +18,8 @@ export const CLI_POOL_SETTINGS: PoolSettings = {
 };
 
 /** Opens a database for one command. @throws UsageError; QuorateError with code `missing-package` */
-export async function openDatabase(address: string): Promise<OpenedDatabase> {
-  const pool = await openPool(address, CLI_POOL_SETTINGS);
-  warnOfSecurity({}, pool.securityWarning);
-  return pool;
+export function openDatabase(address: string): Promise<OpenedDatabase> {
+  return openPool(address, CLI_POOL_SETTINGS);
 }
 
 /**
@@ -35,7 +32,7 @@ export async function requireTable(
   table: string,
   remedy: string,
   findQualifier = async (query: Query): Promise<string> =>
-    (await locate(database, query, table, false, { log() {} })).qualifier,
+    (await locate(database, query, table)).qualifier,
 ): Promise<void> {
   const timeoutOptions = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
   const exists = async (query: Query): Promise<boolean> =>

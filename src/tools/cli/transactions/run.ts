@@ -1,5 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { systemClock } from '../../../base/core/system.ts';
+import { locateTable } from '../../../io/sql/format.ts';
 import { qualifierIn } from '../../../io/sql/locate.ts';
 import { connect } from '../../../replication/state/node/connect.ts';
 import type { ConnectStoreOptions } from '../../../services/coordination/node/member.ts';
@@ -113,7 +114,8 @@ async function openTransactions(
   const pool = await openDatabase(address);
   const { database, close } = pool;
   try {
-    const qualifier = qualifierIn(database.dialect, await findSchemaWithTable(pool, table));
+    const named = qualifierIn(database.dialect, await findSchemaWithTable(pool, table));
+    const qualifier = named || (await locateTable(database, table)).qualifier;
     return { store: new TransactionTable(database, { table: qualifier + table }), close };
   } catch (error) {
     await close();

@@ -39,12 +39,14 @@ const SWEEP = { rows: 1000, afterCharges: 500, afterMs: 1000, afterFailureMs: 60
  */
 export function limitTable(database: Database, name: string): SqlTable {
   const debt = (): string[] => (database.dialect === 'postgres' ? ['debt bigint NOT NULL DEFAULT 0'] : []);
-  return new SqlTable(
+  const table = new SqlTable(
     database,
     name,
     (types) => [`id ${types.name} PRIMARY KEY`, 'full_at bigint NOT NULL', ...debt()],
     null,
   );
+  table.isDisposable = true;
+  return table;
 }
 
 /** A request's charges, by row id. */
