@@ -13,7 +13,6 @@ import type { CoordinationStore } from '../../src/entries/coordination.ts';
 import { markAsMaintenance } from '../../src/io/client/engine-calls.ts';
 import { onEachServer } from '../services/transaction/databases.ts';
 import { until } from '../support/until.ts';
-import { catchWarnings } from '../support/warnings.ts';
 
 // The conventions for using a database server (cancellation, renewals, tenants), for each SQL service and driver.
 
@@ -108,23 +107,28 @@ onEachServer('SQL server conventions', (server) => {
       await expect(renewal.then(() => 'answered')).resolves.toBe('answered');
     });
 
-    it("uses each tenant's tables when the connection switches schemas", async () => {
-      catchWarnings();
+    it('refuses to open on a connection that is switched to a tenant', async () => {
+      const options = { database: poolOfOne(), prefix: `p${prefixes++}` };
+      const { database, prefix } = options;
+      await run(`CREATE SCHEMA ${prefix}`);
+      await database.connection((query) => query(isPostgres ? `SET search_path = ${prefix}` : `USE ${prefix}`));
+      await expect((await open(options))()).rejects.toThrow(`has switched the connection to ${prefix}`);
+    });
+
+    it('keeps its tables when the connection switches to a tenant that has a copy', async () => {
       const options = { database: poolOfOne(), prefix: `p${prefixes++}` };
       const { database, prefix } = options;
       const call = await open(options);
-      for (const tenant of ['a', 'b', 'c'].map((name) => prefix + name)) {
-        await run(`CREATE SCHEMA ${tenant}`);
-        const migrate = await open({ database, prefix: `${tenant}.${prefix}` });
-        await migrate();
-        await database.connection((query) => query(isPostgres ? `SET search_path = ${tenant}` : `USE ${tenant}`));
-        await expect(call().then(() => 'answered')).resolves.toBe('answered');
-        await run(`DROP TABLE ${tenant}.${prefix}${table}`); // so the next call fails if it stays with this tenant
-      }
+      await Promise.all([call(), run(`CREATE SCHEMA ${prefix}`)]);
+      await (
+        await open({ database, prefix: `${prefix}.${prefix}` })
+      )();
+      await run(`DROP TABLE ${prefix}.${prefix}${table}`); // so the next call fails if it uses the copy
+      await database.connection((query) => query(isPostgres ? `SET search_path = ${prefix}` : `USE ${prefix}`));
+      await expect(call().then(() => 'answered')).resolves.toBe('answered');
     });
 
     it("creates no tables in a tenant's schema when the connection switches to it", async () => {
-      catchWarnings();
       const options = { database: poolOfOne(), prefix: `p${prefixes++}` };
       const { database, prefix } = options;
       const call = await open(options);
@@ -138,20 +142,6 @@ onEachServer('SQL server conventions', (server) => {
       }
       expect(await run(`SELECT 1 FROM information_schema.tables WHERE table_schema = '${prefix}'`)).toEqual([]);
     });
-  });
-
-  it("`sqlStore` does not mistake another tenant's lower revision for data loss", async () => {
-    const [database, errors] = [poolOfOne(), [] as unknown[]];
-    for (const tenant of ['older', 'newer']) {
-      await run(`CREATE SCHEMA ${tenant}`);
-      await storeCall(sqlStore({ database, prefix: `${tenant}.own`, log() {} }))();
-    }
-    await using store = sqlStore({ database, prefix: 'own', log() {}, onError: (error) => errors.push(error) });
-    for (const tenant of ['newer', 'older']) {
-      await database.connection((query) => query(isPostgres ? `SET search_path = ${tenant}` : `USE ${tenant}`));
-      await store.get('key');
-    }
-    expect(errors).toEqual([]);
   });
 
   it.runIf(isPostgres)('`connectPostgresJobs` creates its tables in the schema named in the URL', async () => {

@@ -51,7 +51,9 @@ export function createDial(Client: RedisClient, { tls, report, lua, letsProcessE
   const newClient = (url: string): Redis => {
     try {
       return new Client(url, {
-        ...((tls !== null || url.startsWith('rediss:')) && { tls: { ...serverNameOf(url), ...tls, rejectUnauthorized: true } }),
+        ...((tls !== null || url.startsWith('rediss:')) && {
+          tls: { ...serverNameOf(url), ...tls, rejectUnauthorized: true },
+        }),
         lazyConnect: true,
         // Never queue or resend: a command could run after its caller has timed out.
         enableOfflineQueue: false,

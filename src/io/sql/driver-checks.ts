@@ -18,9 +18,7 @@ const checkedConnections = new WeakSet<object>();
  *
  * @throws QuorateError with code `missing-package`, or `wrong-server` if the pool returns rows in another shape
  */
-export async function checkMysqlConnection(
-  connection: { query: DriverQuery; connection?: object },
-): Promise<void> {
+export async function checkMysqlConnection(connection: { query: DriverQuery; connection?: object }): Promise<void> {
   const inner = connection.connection;
   if (inner === undefined || checkedConnections.has(inner)) return;
   const [row] = rowsOf(await connection.query('SELECT LENGTH(?)', ['\\']));

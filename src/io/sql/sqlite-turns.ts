@@ -74,7 +74,7 @@ export function betweenUserStatements(database: Database): Database {
       await sleep(database.clock, POLL_MS);
     }
     connection.release(false);
-    throw databaseUnavailable(new Error(`${LONG_TRANSACTION}; inside one, use its own connection`));
+    throw databaseUnavailable(new Error(LONG_TRANSACTION), 'inside a transaction, use its own connection');
   };
   return withOwnTurns(database).through(() => reserveOutsideTransaction(database));
 }

@@ -49,16 +49,16 @@ const IS_ASYNC_COMMIT = "current_setting('synchronous_commit') = 'off'";
 
 /** The statements that begin and end an engine's transaction. On PostgreSQL, it always waits for the disk. */
 const BOUNDS: Readonly<Record<SqlDialect, TransactionBounds | undefined>> = {
-postgres: {
-  begin: runInSequence(
-    'BEGIN ISOLATION LEVEL READ COMMITTED',
-    // JIT compilation takes far longer than running any of our statements.
-    `SELECT ${SET_IDLE_TIMEOUT}, set_config('jit', 'off', true),
+  postgres: {
+    begin: runInSequence(
+      'BEGIN ISOLATION LEVEL READ COMMITTED',
+      // JIT compilation takes far longer than running any of our statements.
+      `SELECT ${SET_IDLE_TIMEOUT}, set_config('jit', 'off', true),
       CASE WHEN ${IS_ASYNC_COMMIT} THEN set_config('synchronous_commit', 'on', true) END`,
-  ),
-  end: runInSequence('COMMIT'),
-  undo: runInSequence('ROLLBACK'),
-},
+    ),
+    end: runInSequence('COMMIT'),
+    undo: runInSequence('ROLLBACK'),
+  },
   mysql: {
     begin: runInSequence(
       `SET @quorate_silence = @@wait_timeout, @quorate_row_wait = @@innodb_lock_wait_timeout, @quorate_safe = @@sql_safe_updates,
@@ -199,8 +199,7 @@ export class TableAccess<Session> {
   ): Promise<Result> {
     const { dialect, clock } = this.database;
     this.#checkOpen();
-    if (!this.#hasTables)
-      await this.#findTables(async (text, values = []) => rowsOf(await query(text, [...values])));
+    if (!this.#hasTables) await this.#findTables(async (text, values = []) => rowsOf(await query(text, [...values])));
     // Create the missing tables on a second connection. The wait is limited, because the user may hold the pool's last
     // connection. SQLite is skipped, because the user's transaction is its only writer.
     if (!this.#hasTables && dialect !== 'sqlite')
@@ -260,7 +259,8 @@ export class TableAccess<Session> {
       await checkServer(database.dialect, query, contentName);
       return qualifiers.getOrInsert(this.#connections, await this.#locate(query));
     });
-    const create = (): Promise<void> => prepareTables(database, qualifyTables(this.schema, qualifier), this.#connections);
+    const create = (): Promise<void> =>
+      prepareTables(database, qualifyTables(this.schema, qualifier), this.#connections);
     await aroundCreation(create, qualifier).catch((cause: unknown) => {
       if (!isForbidden(cause)) throw cause;
       const message = `the tables of the ${contentName} cannot be created: ${fullReasonOf(cause)}`;

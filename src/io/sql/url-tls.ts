@@ -69,7 +69,8 @@ export function withoutParameters(url: string, isRemoved: (name: string) => bool
  * @throws QuorateError with code `invalid-option` if a file cannot be read, or no driver enforces a parameter
  */
 export function readUrlTls(rawUrl: string, tls: EngineTls | null): SecuredUrl {
-  for (const [name, value] of parametersOf(rawUrl)) if (NEVER_ENFORCED.test(`${name}=${value}`)) throw unenforcedError(name);
+  for (const [name, value] of parametersOf(rawUrl))
+    if (NEVER_ENFORCED.test(`${name}=${value}`)) throw unenforcedError(name);
   const parameters = normalizedParametersOf(rawUrl);
   const url = withoutVerificationFlags(withoutParameters(rawUrl, (name) => TLS_PARAMETERS.test(normalize(name))));
   const isPostgres = rawUrl.startsWith('postgres');
@@ -135,7 +136,9 @@ function modeOf(parameters: Parameters, isPostgres: boolean): string | undefined
   const { PGSSLMODE, PGSSL } = globalThis.process.env;
   const environmentMode = isPostgres ? [PGSSLMODE, PGSSL].find(Boolean) : undefined;
   if (environmentMode !== undefined)
-    return isRequired && /^(disable|false|allow|prefer)$/.test(environmentMode) ? 'require' : postgresMode(environmentMode);
+    return isRequired && /^(disable|false|allow|prefer)$/.test(environmentMode)
+      ? 'require'
+      : postgresMode(environmentMode);
   if (isDirect) return 'verifyfull';
   return isRequired || hasAny('sslrootcert', 'sslca', 'sslcert', 'sslkey') ? 'require' : undefined;
 }

@@ -32,3 +32,16 @@ describe('Redis address parsing', () => {
     expect(() => parseRedisAddress('redis://one', { password: null as never })).toThrow(/password/);
   });
 });
+
+it.each([
+  ['redis://a:1?ssl=true', 'rediss://a:1?'],
+  ['redis://a:1?tls=true&family=4', 'rediss://a:1?family=4'],
+  ['redis://a:1?ssl=false', 'redis://a:1?ssl=false'],
+  ['redis+cluster://a:1?ssl=True', 'rediss://a:1?'],
+])('the URL %s connects to %s', (url, expected) => {
+  expect(parseRedisAddress(url, {}).urlOf('a:1')).toBe(expected);
+});
+
+it('`tls=true` in a URL also applies to the sentinels', () => {
+  expect(parseRedisAddress('redis+sentinel://a:1/main?tls=true', {}).sentinelUrlsOf('a:1')).toEqual(['rediss://a:1']);
+});

@@ -45,6 +45,19 @@ function open(url = 'redis://a:1', users: object = {}) {
 }
 
 describe('ScriptClient', () => {
+  it.each([
+    ['rediss://cache.example.com:1', false, { servername: 'cache.example.com', rejectUnauthorized: true }],
+    ['redis://cache.example.com:1', true, { servername: 'cache.example.com', rejectUnauthorized: true }],
+    ['rediss://a:1', { servername: 'own' }, { servername: 'own', rejectUnauthorized: true }],
+    ['rediss://192.0.2.1:1', false, { rejectUnauthorized: true }],
+    ['rediss://[2001:db8::1]:1', false, { rejectUnauthorized: true }],
+    ['redis://a:1', false, undefined],
+  ])('connects to %s, given the option tls: %j, with the TLS settings %j', async (url, tls, expected) => {
+    const { client, clients } = open(url, { tls });
+    await client.run([], undefined);
+    expect((clients[0]!.args[1] as { tls?: object }).tls).toEqual(expected);
+  });
+
   it('declares all keys, and distinguishes missing arguments from empty strings', async () => {
     const { client, script } = open();
     await client.run([0, '', null, undefined], undefined, ['third']);

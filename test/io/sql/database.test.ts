@@ -58,12 +58,11 @@ it.each(['connection', 'borrow'] as const)(
   },
 );
 
-it('`Database` uses a new connection for a query issued after its connection was released', async () => {
-  muteWarnings();
-  const { database, log } = mockDatabase('postgres', (_, [id]) => [{ id }]);
+it('`Database` refuses a query issued after its connection was released', async () => {
+  const { database, log } = mockDatabase('postgres');
   const late = await database.connection(async (query) => query);
-  expect(await late('SELECT', [7])).toEqual([{ id: 7 }]);
-  expect(log.join()).toBe('kept,SELECT,kept');
+  await expect(late('SELECT')).rejects.toMatchObject({ code: 'transaction-over' });
+  expect(log.join()).toBe('kept');
 });
 
 it('`autocommitWrite` retries a deadlock `maxRetries` times without changing autocommit', async () => {

@@ -57,16 +57,8 @@ describe('mysql2', () => {
   it.each([
     ['rowsAsArray', [1]],
     ['nestTables', { '': { length: 1 } }],
-  ])('causes a warning with %s', async (_, row) => {
-    const { database, log } = setUp(row);
-    await database.connection(async () => {});
-    expect(log).toHaveBeenCalledWith('warn', expect.anything(), expect.objectContaining({ code: 'unreadable-rows' }));
-  });
-
-  it('causes no warning with ordinary rows', async () => {
-    const { database, log } = setUp({ length: 1 });
-    await database.connection(async () => {});
-    expect(log).not.toHaveBeenCalled();
+  ])('is refused with %s', async (_, row) => {
+    await expect(setUp(row).database.connection(async () => {})).rejects.toMatchObject({ code: 'wrong-server' });
   });
 
   it('is refused again if the pool returns the same connection', async () => {

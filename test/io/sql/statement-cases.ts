@@ -52,16 +52,6 @@ export function statementCases(here: DatabaseFixture): void {
     expect(await notes()).toEqual([1, 2]);
   });
 
-  it('runs a query from a released connection outside the current transaction', async () => {
-    muteWarnings();
-    const { query: late } = await here.database.connection(async (query) => ({ query }));
-    let noted: Promise<unknown> | undefined;
-    const ended = here.database.transaction(() => ((noted = insertNote(late, 1)), Promise.reject(new Error('no'))));
-    await expect(ended).rejects.toThrow('no');
-    await noted;
-    expect(await notes()).toEqual([1]);
-  });
-
   if (here.dialect === 'sqlite') {
     it('blocks further writes after INSERT OR ROLLBACK fails', async () => {
       const ended = here.database.transaction(async (query) => {

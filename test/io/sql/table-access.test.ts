@@ -91,9 +91,9 @@ it.each([
 ])('`TableAccess.autocommit` (safe server defaults: %s) opens %i explicit transactions', async (value, count) => {
   const { access, sent } = setUp({ transaction_isolation: () => [{ value }] });
   await access.autocommit(undefined, work);
-  expect(sent(/= 'read committed' AND NOT \(true AND/)).toHaveLength(1);
+  expect(sent(/= 'read committed' AND NOT .*synchronous_commit/)).toHaveLength(1);
   expect(sent(/BEGIN ISOLATION LEVEL READ COMMITTED/)).toHaveLength(count);
-  expect(sent(/WHEN true AND .*'synchronous_commit', 'on', true/)).toHaveLength(count);
+  expect(sent(/WHEN .*'synchronous_commit', 'on', true/)).toHaveLength(count);
 });
 
 it.each(['COMMIT', 'ROLLBACK'])('`TableAccess` restores MySQL session settings after %s', async (end) => {

@@ -2,8 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, expect, it, vi } from 'vitest';
-import { securityWarningOf, warnOfSecurity, withoutVerificationFlags } from '../../../src/io/sql/url-security.ts';
-import { readUrlTls, tlsRemedyFor } from '../../../src/io/sql/url-tls.ts';
+import { readUrlTls, tlsRemedyFor, withoutVerificationFlags } from '../../../src/io/sql/url-tls.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-url-tls-'));
 for (const name of 'ABC') writeFileSync(join(folder, name), name);
@@ -37,13 +36,23 @@ it.each([
   ['sslmode=prefer', 'prefer', 'plaintext'],
   ['sslmode=preferred', 'full', 'plaintext'],
   ['sslmode=prefer&sslrootcert=@A', 'ca', 'plaintext'],
-  ['sslmode=require', 'encrypted', 'encrypted'],
+  ['sslmode=require', 'full', 'encrypted'],
+  ['sslmode=require&uselibpqcompat=true', 'encrypted', 'encrypted'],
+  ['sslmode=require&sslaccept=accept_invalid_certs', 'encrypted', 'encrypted'],
+  ['ssl_verify_identity=true', 'full', 'full'],
+  ['ssl_ca=@A&ssl_verify_identity=1', 'full', 'full'],
+  ['ssl_verify_cert=True', 'full', 'full'],
+  ['ssl_ca=@A&ssl_verify_cert=true', 'ca', 'ca'],
+  ['sslmode=verify-full&ssl_ca=@A&ssl_verify_cert=true', 'full', 'full'],
+  ['useSSL=true&verifyServerCertificate=true', 'full', 'full'],
+  ['ssl_verify_cert=false&gssencmode=prefer&sslcrl=', 'default', 'default'],
+  ['sslmode=VERIFY_FULL&sslrootcert=@A', 'full', 'full'],
   ['ssl_mode=required', 'full', 'encrypted'],
   ['sslmode=require&sslrootcert=@A', 'ca', 'ca'],
-  ['sslmode=no-verify', 'full', 'encrypted'],
+  ['sslmode=no-verify', 'encrypted', 'encrypted'],
   ['tls=skip-verify', 'full', 'encrypted'],
   ['sslmode=verify-ca', 'full', 'full'],
-  ['sslmode=verify-ca&sslcert=@B', 'encrypted', 'full'],
+  ['sslmode=verify-ca&sslcert=@B', 'full', 'full'],
   ['sslmode=verify-ca&sslcert=@B&sslrootcert=@A', 'ca', 'ca'],
   ['sslmode=verify-full&sslrootcert=@A', 'full', 'full'],
   ['sslmode=verifyfull&sslrootcert=@A', 'full', 'full'],
@@ -57,12 +66,12 @@ it.each([
   ['sslaccept=strict&sslmode=disable', 'plaintext', 'plaintext'],
   ['sslaccept=accept_invalid_certs', 'prefer', 'encrypted'],
   ['sslnegotiation=direct', 'full', 'full'],
-  ['channel_binding=require', 'encrypted', 'encrypted'],
-  ['useSSL=true', 'encrypted', 'encrypted'],
-  ['requireSSL=true', 'encrypted', 'encrypted'],
+  ['channel_binding=require', 'full', 'encrypted'],
+  ['useSSL=true', 'full', 'encrypted'],
+  ['requireSSL=true', 'full', 'encrypted'],
   ['sslrootcert=@A', 'ca', 'ca'],
   ['ssl_ca=@A', 'ca', 'ca'],
-  ['sslcert=@B', 'encrypted', 'encrypted'],
+  ['sslcert=@B', 'full', 'encrypted'],
 ])('the TLS level of "%s" is %s on PostgreSQL, and %s on MySQL', (query, postgres, mysql) => {
   expect([protectionOf('postgres', query), protectionOf('mysql', query)]).toEqual([postgres, mysql]);
 });
@@ -71,9 +80,9 @@ it.each([
   ['PGSSLMODE', 'verify-full', 'useSSL=true', 'full'],
   ['PGSSL', 'true', 'sslcert=@B', 'full'],
   ['PGSSLMODE', 'disable', 'sslcert=@B', 'plaintext'],
-  ['PGSSLMODE', 'disable', 'useSSL=true', 'encrypted'],
-  ['PGSSLMODE', 'prefer', 'useSSL=true', 'encrypted'],
-  ['PGSSLMODE', 'verify-full', 'sslmode=require', 'encrypted'],
+  ['PGSSLMODE', 'disable', 'useSSL=true', 'full'],
+  ['PGSSLMODE', 'prefer', 'useSSL=true', 'full'],
+  ['PGSSLMODE', 'verify-full', 'sslmode=require&uselibpqcompat=true', 'encrypted'],
 ])('with %s=%s, the TLS level of "%s" is %s on PostgreSQL, and unchanged on MySQL', (name, value, query, level) => {
   vi.stubEnv(name, value);
   expect([protectionOf('postgres', query), protectionOf('mysql', query)]).toEqual([level, 'encrypted']);
@@ -114,53 +123,9 @@ it.each([
   expect(tlsRemedyFor(new Error(message))?.match(/sslmode=([\w-]+)/)?.[1]).toBe(mode);
 });
 
-it.each([
-  ['sslmode=require&ssl_verify_cert=false&gssencmode=prefer&sslcrl=', []],
-  ['sslmode=verify-ca', ['plaintext', 'prefer', 'encrypted']],
-  ['ssl_verify_cert=true', ['plaintext', 'prefer', 'encrypted']],
-  ['verifyServerCertificate=true', ['plaintext', 'prefer', 'encrypted']],
-  ['ssl=verify-full', ['plaintext', 'prefer', 'encrypted', 'ca']],
-  ['tls=VERIFY_IDENTITY', ['plaintext', 'prefer', 'encrypted', 'ca']],
-  ['ssl_verify_identity=1', ['plaintext', 'prefer', 'encrypted', 'ca']],
-])('the URL query "%s" causes a security warning at the TLS levels %j', (query, expected) => {
-  const ca = { rejectUnauthorized: true };
-  const levels = {
-    default: undefined,
-    plaintext: false,
-    prefer: 'prefer',
-    encrypted: {},
-    ca,
-    full: { ...ca, verifyIdentity: true },
-  } as const;
-  const warned = Object.entries(levels).filter(
-    ([, ssl]) => securityWarningOf(urlOf('mysql', query), ssl) !== undefined,
-  );
-  expect(warned.map(([level]) => level)).toEqual(expected);
-});
-
-it.each(['PGSSLMODE', 'PGSSL'])('%s causes a security warning only for a PostgreSQL URL without a mode', (name) => {
-  vi.stubEnv(name, 'verify-full');
-  const urls = [urlOf('postgres', ''), urlOf('postgres', 'sslmode=require'), urlOf('mysql', '')];
-  expect(urls.map((url) => securityWarningOf(url, {}) !== undefined)).toEqual([true, false, false]);
-});
-
-it.each([
-  ['channel_binding', true],
-  ['require_auth', true],
-  ['gssencmode', false],
-  ['requirepeer', false],
-  ['sslcrl', false],
-  ['sslcrldir', false],
-])('a security warning names %s (enforced by the package postgres: %s)', (name, isEnforced) => {
-  const url = urlOf('postgres', `${name}=require`);
-  expect(securityWarningOf(url, undefined)).toContain(name);
-  expect(securityWarningOf(url, undefined, true) === undefined).toBe(isEnforced);
-});
-
-it('`warnOfSecurity` logs only if there is a warning', () => {
-  const log = vi.fn();
-  for (const warning of [undefined, 'text']) warnOfSecurity({ log }, warning);
-  expect(log.mock.calls).toEqual([['warn', 'text', { code: 'unsafe-setting' }]]);
+it('PGSSLMODE=require verifies the server of a URL without TLS parameters', () => {
+  vi.stubEnv('PGSSLMODE', 'require');
+  expect(protectionOf('postgres', '')).toBe('full');
 });
 
 it('`withoutVerificationFlags` keeps the other parameters', () => {

@@ -2,8 +2,6 @@ import { createRequire } from 'node:module';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
-import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
-import { openWithPool } from '../../../src/services/engine-client/postgres.ts';
 import { isInstalled } from '../../support/servers/installed.ts';
 import { startMariadb } from '../../support/servers/mariadb.ts';
 import {
@@ -37,13 +35,6 @@ async function firstRow(url: string, text = 'SELECT ssl FROM pg_stat_ssl WHERE p
   return (await database.connection((query) => query(text)).finally(close))[0];
 }
 
-/** Opens and closes something, and returns the codes of the warnings that suggest the parameter `ca-file`. */
-async function warningsOf(open: (log: () => void) => Promise<{ close(): Promise<void> }>): Promise<unknown[]> {
-  const log = vi.fn<(level?: string, message?: string, fields?: { code?: string }) => void>();
-  await (await open(log)).close();
-  return log.mock.calls.filter(([, message]) => message?.includes('ca-file')).map(([, , fields]) => fields?.code);
-}
-
 describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted PostgreSQL', () => {
   let server: PostgresServer, standby: PostgresServer, pooler: PostgresServer;
   const urlWith = (query: string, at = server) => `${postgresUrl(at.port)}?${query.replace('CA', files.paths.ca)}`;
@@ -67,35 +58,16 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
     expect((await quorate('jobs', 'add', 'mails', '3', '--id', 'c')).out).toBe('added c\n');
   });
 
-  const unverifiedUrl = () => `${urlWith('sslmode=verify-ca')}&sslcert=${files.paths.cert}&sslkey=${files.paths.key}`;
-
-  it('a store and an engine each warn once if verify-ca is not enforced', async () => {
-    const url = unverifiedUrl();
-    expect(await warningsOf((log) => connectPostgres({ url, log, schema: 'warned' }))).toEqual(['unsafe-setting']);
-    const openEngine = (log: () => void) =>
-      openWithPool('engine', { url, log }, (pool) => ({
-        createTables: async () => {},
-        close: async () => pool.close?.(),
-      }));
-    expect(await warningsOf(openEngine)).toEqual(['unsafe-setting']);
-  });
-
-  it('a CLI command warns if verify-ca is not enforced', async () => {
-    const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    onTestFinished(() => emitWarning.mockRestore());
-    await quorate('transactions', 'list', '--database', unverifiedUrl());
-    expect(emitWarning.mock.calls).toMatchObject([[expect.any(String), { code: 'unsafe-setting' }]]);
-  });
-
   describe.each(['postgres', 'pg'])('with %s', (driver) => {
     beforeAll(() => bundleWith(driver));
 
     it.each([
       'sslmode=require&sslrootcert=CA&supa=base-pooler.x&keepalives_idle=5',
       'sslmode=require&uselibpqcompat=true&channel_binding=prefer',
-      ...(driver === 'pg'
-        ? ['sslmode=no-verify', 'ssl=no-verify']
-        : ['sslmode=require', 'sslmode=prefer', 'sslmode=allow']),
+      'sslmode=no-verify',
+      'ssl=no-verify',
+      'sslmode=require&sslaccept=accept_invalid_certs',
+      ...(driver === 'pg' ? [] : ['sslmode=prefer', 'sslmode=allow']),
       'sslmode=require&ca-file=CA',
       'sslmode=verify-full&sslrootcert=CA',
     ])('encrypts with %s', async (query) => {
@@ -107,8 +79,8 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
       (query) => expect(program.openApp(urlWith(query), { timeoutMs: 600_000 })).rejects.toThrow('certificate'),
     );
 
-    it.each(driver === 'pg' ? ['require', 'prefer', 'allow'] : ['no-verify', 'required'])(
-      'verifies the certificate with sslmode=%s as the driver does, and suggests the fix',
+    it.each(driver === 'pg' ? ['require', 'prefer', 'allow'] : ['require', 'required'])(
+      'verifies the certificate with sslmode=%s, and suggests the fix',
       (mode) =>
         expect(program.openApp(urlWith(`sslmode=${mode}`))).rejects.toThrow('sslmode=require&uselibpqcompat=true'),
     );
@@ -145,19 +117,10 @@ describe.runIf(isInstalled('postgres') && isInstalled('pgbouncer'))('hosted Post
       expect(await firstRow(url, 'SELECT inet_server_port() AS port')).toEqual({ port: server.port });
     });
 
-    it('opens and warns once if a security parameter is not enforced', async () => {
-      const url = driver === 'postgres' ? unverifiedUrl() : urlWith('channel_binding=require');
-      expect(await warningsOf((log) => program.openApp(`${url}&prefix=lax`, { log }))).toEqual(['unsafe-setting']);
+    it('verifies the server with verify-ca and only a client certificate', async () => {
+      const url = `${urlWith('sslmode=verify-ca')}&sslcert=${files.paths.cert}&sslkey=${files.paths.key}`;
+      await expect(firstRow(url)).rejects.toThrow('certificate');
     });
-
-    it.runIf(driver === 'pg')(
-      'verifies with sslmode=require despite sslaccept, unless uselibpqcompat is set',
-      async () => {
-        const url = urlWith('sslmode=require&sslaccept=accept_invalid_certs');
-        await expect(program.openApp(url)).rejects.toThrow('uselibpqcompat=true');
-        expect(await firstRow(`${url}&uselibpqcompat=true`)).toEqual({ ssl: true });
-      },
-    );
 
     it('ignores URL parameters that configure the pools of other drivers', async () => {
       await firstRow(urlWith('pool_mode=session&pool_max_conns=5&default_query_exec_mode=exec'));
@@ -211,7 +174,14 @@ describe.runIf(isInstalled('mariadb'))('hosted MySQL', () => {
     'useSSL=true',
     'ssl={"rejectUnauthorized":false}',
   ];
-  const VERIFYING = ['sslaccept=strict', 'sslMode=VERIFY_IDENTITY', 'ssl=true'];
+  const VERIFYING = [
+    'sslaccept=strict',
+    'sslMode=VERIFY_IDENTITY',
+    'ssl=true',
+    'ssl_verify_cert=true',
+    'ssl_verify_identity=true',
+    'useSSL=true&verifyServerCertificate=true',
+  ];
   beforeAll(() => bundleWith('mysql2'));
 
   async function start(...args: string[]): Promise<string> {
@@ -225,17 +195,6 @@ describe.runIf(isInstalled('mariadb'))('hosted MySQL', () => {
     for (const query of [...REQUIRING, ...VERIFYING])
       await expect(program.openApp(`${url}?${query}`), query).rejects.toThrow('not support secure');
     await firstRow(`${url}?ssl-mode=PREFERRED`, 'SELECT 1');
-  });
-
-  it('opens and warns once if the verification that the URL asks for is not enforced', async () => {
-    const url = await start(`--ssl-cert=${files.paths.cert}`, `--ssl-key=${files.paths.key}`);
-    const queries = [
-      `ssl_ca=${files.paths.ca}&ssl_verify_identity=true`,
-      'ssl_verify_cert=true&ssl_verify_identity=true',
-      'useSSL=true&verifyServerCertificate=true',
-    ];
-    for (const query of queries)
-      expect(await warningsOf((log) => program.openApp(`${url}?${query}`, { log })), query).toEqual(['unsafe-setting']);
   });
 
   it('verifies the certificate only if the URL asks for it', async () => {

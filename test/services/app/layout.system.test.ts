@@ -59,7 +59,14 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     return pool;
   }
   const run = (text: string, role = 'postgres') => poolOf(role).query(text.replace('$db', `d${count}`));
-  const GRANT = 'GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO web';
+  const GRANT =
+    'GRANT USAGE ON SCHEMA quorate TO web; GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA quorate TO web';
+  const schemasWithTables = async () =>
+    (await run("SELECT DISTINCT schemaname FROM pg_tables WHERE tableowner = 'shop' ORDER BY 1")).rows.flatMap(
+      Object.values,
+    );
+  /** Creates an app whose tables are in `public`, and whose store is in `quorate`. */
+  const createInPublic = () => touchAllParts(urlFor('shop', 'prefix=public.quorate'));
   const schema = (name: string): string => `CREATE SCHEMA "${name}" AUTHORIZATION shop;`;
 
   it('completes a store call made inside a transaction that holds the only connection of a `postgres` pool', async () => {
@@ -70,12 +77,68 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     expect(await app.store.get('key')).toBeTruthy();
   });
 
+  it.each(['URL', 'pool'])('keeps all tables in the schema quorate if it is first opened by %s', async (by) => {
+    await touchAllParts(by === 'URL' ? urlFor('shop') : postgresDatabase(poolOf('shop')));
+    expect(await schemasWithTables()).toEqual(['quorate']);
+  });
+
+  it('stays in the schema public', async () => {
+    await createInPublic();
+    expect([await touchAllParts(postgresDatabase(poolOf('shop'))), warnings()]).toEqual([5, '[]']);
+  });
+
+  it("is refused if its role's search path begins with another schema, until the schema is named", async () => {
+    await createInPublic();
+    await run(`${schema('a')} ALTER ROLE shop IN DATABASE $db SET search_path = a, public`);
+    await expect(open(urlFor('shop'))).rejects.toThrow('the search path of the connection begins with a');
+    expect(await touchAllParts(urlFor('shop', 'prefix=public.quorate'))).toBe(5);
+  });
+
+  it("is refused on a connection that is switched to a tenant's schema", async () => {
+    const pool = poolOf('shop', 1);
+    await pool.query(`${schema('acme')} SET search_path = acme`);
+    await expect(open(postgresDatabase(pool))).rejects.toThrow('has switched the connection to acme');
+  });
+
+  it('shares its jobs with `sqlJobs`, and its locks with `connectPostgres`', async () => {
+    const database = postgresDatabase(poolOf('shop'));
+    await touchAllParts(database);
+    await using jobs = sqlJobs({ database });
+    await using store = await connectPostgres({ url: urlFor('shop') });
+    expect([(await jobs.queue('mails').counts()).waiting, (await store.get('key'))?.text]).toEqual([1, 'value']);
+  });
+
+  it('keeps a `TransactionTable` from creating a second table of sagas', async () => {
+    await using app = await open(urlFor('shop'));
+    await expect(new TransactionTable(app.database!).createTables()).rejects.toThrow('as in quorate.NAME');
+  });
+
+  it("lets another process read a consumer's positions", async () => {
+    await using app = await open(urlFor('shop'));
+    const [sales, database] = [app.streams.stream('sales'), postgresDatabase(poolOf('shop'))];
+    await sales.append({ data: 1 });
+    await using consumer = sales.consume('revenue', () => {}, { database: app.database! });
+    await consumer.group.untilCaughtUp();
+    expect([(await sales.group('revenue', { database }).status()).lag, await schemasWithTables()]).toEqual([
+      0,
+      ['quorate'],
+    ]);
+  });
+
+  it('commits jobs synchronously if `synchronous_commit` is off', async () => {
+    await run('ALTER DATABASE $db SET synchronous_commit = off');
+    await using app = await open(urlFor('shop'));
+    await run("ALTER TABLE quorate.quorate_jobs_jobs ADD sync text DEFAULT current_setting('synchronous_commit')");
+    await app.jobs.queue('mails').add(1);
+    expect((await run('SELECT sync FROM quorate.quorate_jobs_jobs')).rows).toEqual([{ sync: 'on' }]);
+  });
+
   it.each([
     ['its role has the same name as its prefix', 'prefix=shop', '', ''],
     ['its prefix is on the search path', `prefix=work&${path('work,public')}`, '', ''],
     ['its prefix is the schema of a table named store', 'prefix=public', 'CREATE TABLE store (id int)', ''],
     ['its role gets a schema', '', '', schema('shop')],
-    ['its role gets a search path', '', schema('a'), 'ALTER ROLE shop IN DATABASE $db SET search_path = a, public'],
+    ['its role gets the search path public', '', '', 'ALTER ROLE shop IN DATABASE $db SET search_path = public'],
     ['its database gets a search path', '', schema('a'), 'ALTER DATABASE $db SET search_path = a, public'],
     ['its schema needs quotes', 'schema=My-Shop', schema('My-Shop'), ''],
     ['it may not create schemas', '', 'REVOKE CREATE ON DATABASE $db FROM shop', 'GRANT ALL ON DATABASE $db TO shop'],
@@ -167,12 +230,10 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     ['its store', 'DROP SCHEMA quorate CASCADE'],
     ['all but its store', `DROP SCHEMA public CASCADE; ${schema('public')}`],
     ['one table of its sagas', 'DROP TABLE quorate_transactions_steps'],
-  ])('warns once when it has lost %s', async (_, drop) => {
-    for (const _ of [1, 2]) await (await open(urlFor('shop'))).close();
+  ])('is refused when it has lost %s', async (_, drop) => {
+    await createInPublic();
     await run(drop);
-    expect(log).not.toHaveBeenCalled();
-    for (const _ of [1, 2]) await (await open(urlFor('shop'))).close();
-    expect(log.mock.calls).toMatchObject([['warn', expect.anything(), { code: 'missing-table' }]]);
+    for (const _ of [1, 2]) await expect(open(urlFor('shop'))).rejects.toMatchObject({ code: 'missing-table' });
   });
 
   it('adopts standalone tables of jobs, streams and sagas without a warning', async () => {
@@ -215,21 +276,15 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
   describe('with the store in a schema named after the role', () => {
     beforeEach(async () => {
       await (await connectPostgres({ url: urlFor('shop'), schema: 'shop' })).close();
-      await touchAllParts(urlFor('shop', `prefix=shop&${path('public')}`));
+      await touchAllParts(urlFor('shop', 'prefix=public.shop'));
     });
 
-    it.each(['', path('shop,public')])(
-      'keeps using existing tables in a schema that comes later in the search path: %s',
-      async (query) => {
-        expect([await touchAllParts(urlFor('shop', `prefix=shop&${query}`)), warnings()]).toEqual([5, '[]']);
-      },
-    );
+    it('keeps using existing tables in a schema that comes later in the search path', async () => {
+      expect([await touchAllParts(urlFor('shop', 'prefix=shop')), warnings()]).toEqual([5, '[]']);
+    });
 
     it("warns of tables split across two schemas, and recovers with the guide's procedure", async () => {
-      const [oldUrl, newUrl] = [
-        urlFor('shop', `prefix=shop&${path('public')}`),
-        urlFor('shop', 'prefix=shop&schema=shop'),
-      ];
+      const [oldUrl, newUrl] = [urlFor('shop', 'prefix=public.shop'), urlFor('shop', 'prefix=shop&schema=shop')];
       await (await open(newUrl)).close();
       await run('DROP TABLE shop.shop_store_head');
       await using split = await open(urlFor('shop', 'prefix=shop'));

@@ -178,3 +178,9 @@ it('a cluster URL cannot have both `secret` and `secret-file`', async () => {
   const reading = readAppUrl(`quorate://a=one:1?secret=${SECRET}&secret-file=${file}`);
   await expect(reading).rejects.toMatchObject({ code: 'invalid-option' });
 });
+
+it('`secret-file` in a URL drops the whitespace around the secret', async () => {
+  const file = `${await temporaryDirectory()}/secret`;
+  await writeFile(file, ` ${SECRET} \n`);
+  expect(await readAppUrl(`quorate://a=one:1?secret-file=${file}`)).toMatchObject({ secret: SECRET });
+});

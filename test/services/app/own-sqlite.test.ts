@@ -113,17 +113,13 @@ describe('`app.database` on SQLite', () => {
     expect(rows()).toEqual([{ n: 1 }, { n: 2 }]);
   });
 
-  it('joins a transaction that awaits it after one wait and a warning, but not the next transaction', async () => {
-    const { handle, clock, log, insert, settled, rows } = await openOnHandle();
+  it('rejects instead of joining a transaction that stays open', async () => {
+    const { handle, clock, insert, settled, rows } = await openOnHandle();
     handle.exec('BEGIN');
-    await Promise.all([insert().then(insert), clock.run(5100)]);
+    await Promise.all([expect(insert()).rejects.toMatchObject({ code: 'database-unavailable' }), clock.run(5100)]);
     handle.exec('COMMIT');
-    await clock.run(10);
-    handle.exec('BEGIN');
-    void insert();
-    await clock.run(10);
-    expect([rows().length, log.mock.calls.length]).toEqual([2, 1]);
-    await settled(Promise.resolve(handle.exec('ROLLBACK')));
+    await settled(insert());
+    expect(rows()).toHaveLength(1);
   });
 
   it('runs statements in order once another connection has unlocked the file', async () => {

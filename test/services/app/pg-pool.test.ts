@@ -6,7 +6,9 @@ import { createPgPool, readPgTls } from '../../../src/services/app/node/pg-pool.
 afterEach(() => void vi.unstubAllEnvs());
 
 it.each([
-  ...['sslmode=require', 'sslrootcert=f', 'sslcert=f', 'sslkey=f', 'sslnegotiation=direct'].map((query) => [query, '']),
+  ...['sslmode=require', 'sslrootcert=LICENSE', 'sslcert=LICENSE', 'sslkey=LICENSE', 'sslnegotiation=direct'].map(
+    (query) => [query, ''],
+  ),
   ...['true', '1', '0', 'no-verify'].map((value) => [`ssl=${value}`, '']),
   ...['prefer', 'require', 'verify-ca', 'verify-full', 'no-verify'].map((mode) => ['useSSL=true', mode]),
 ])('the URL parameter %s with PGSSLMODE=%s is passed to `pg` unchanged', (query, mode) => {
@@ -16,8 +18,10 @@ it.each([
 });
 
 it.each([
-  ['ssl=require', null, false],
-  ['useSSL=true', null, false],
+  ['ssl=require', null, true],
+  ['useSSL=true', null, true],
+  ['sslmode=disable&ssl_verify_cert=true', null, true],
+  ['sslmode=require&sslaccept=accept_invalid_certs', null, false],
   ['sslmode=disable&tls=true', null, true],
   ['sslmode=disable', {}, true],
 ])('the URL parameter %s with the TLS option %j is translated for `pg`', (query, tls, rejectUnauthorized) => {

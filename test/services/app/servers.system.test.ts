@@ -108,7 +108,7 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     await using app = await openApp(url, { poolSize: 5 });
     const lock = await new Mutex(app.store, 'kept', { ttlMs: 1500 }).lock();
     const calls = await postgresDatabase(poolAt(url)).transaction(async (query) => {
-      await query('LOCK quorate_jobs_jobs, quorate_transactions');
+      await query('LOCK quorate.quorate_jobs_jobs, quorate.quorate_transactions');
       const hanging = Array.from({ length: 20 }, () => [app.jobs.queue('q').get('a'), app.sagas.operator.list()]);
       await query('SELECT pg_sleep(1.7)');
       expect(await connections("wait_event_type = 'Lock'")).toBe(4);

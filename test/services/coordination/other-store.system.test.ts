@@ -25,13 +25,14 @@ describe.runIf(isInstalled('postgres'))('two kinds of store in one database', ()
     const { options } = await emptyDatabase();
     await using old = sqlStore(options);
     const last = await old.put('a', '');
-    await using store = await connectPostgres(options);
+    await using store = await connectPostgres({ ...options, schema: 'quorate' });
     expect(await store.put('a', '')).toBeGreaterThan(last);
   });
 
-  it("`sqlStore` and `connectPostgres` each warn about the other's tables", async () => {
+  it("`sqlStore` and `connectPostgres` each warn about the other's tables if both exist", async () => {
     const { options, warnings } = await emptyDatabase();
     await (await connectPostgres(options)).close();
+    await sqlStore({ ...options, prefix: 'quorate_store' }).createTables();
     await using store = sqlStore(options);
     await store.put('a', '');
     await (await connectPostgres(options)).close();
@@ -41,13 +42,19 @@ describe.runIf(isInstalled('postgres'))('two kinds of store in one database', ()
     ]);
   });
 
-  it('warns about a `sqlStore` with a custom prefix, but not about stream tables', async () => {
-    const { options, warnings } = await emptyDatabase();
+  it('`sqlStore` refuses to create a store beside that of `connectPostgres`', async () => {
+    const { options } = await emptyDatabase();
+    await (await connectPostgres(options)).close();
+    await using store = sqlStore(options);
+    await expect(store.createTables()).rejects.toThrow('a store of connectPostgres in the schema quorate');
+  });
+
+  it('`connectPostgres` is refused beside a `sqlStore` with a custom prefix, and ignores stream tables', async () => {
+    const { options } = await emptyDatabase();
     await using streams = sqlStreams({ database: options.database });
     await streams.createTables();
     await using store = sqlStore({ ...options, prefix: 'shop' });
     await store.createTables();
-    await (await connectPostgres(options)).close();
-    expect(warnings()).toEqual(['sqlStore in the tables public.shop_*']);
+    await expect(connectPostgres(options)).rejects.toThrow('a store of sqlStore in the tables public.shop_*');
   });
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
 import { sqlStore } from '../../../src/entries/coordination/sql.ts';
-import { createAndWarnOfOtherStore } from '../../../src/services/coordination/other-store.ts';
+import { createUnlessOtherStore } from '../../../src/services/coordination/other-store.ts';
 import { mockDatabase } from '../../io/sql/mock-database.ts';
 
 const ROW = { encoding: 'UTF8', format: 1, incarnation: '1', revision: '5' };
@@ -19,13 +19,13 @@ describe.each(['connectPostgres', 'sqlStore'])('%s, in a database that has the o
   }
 
   it.each([
-    [{ isNamed: false, missing: true, usual: true }, 'warn'],
-    [{ isNamed: false, missing: true, usual: false }, 'warn'],
-    [{ isNamed: false, missing: false, usual: true }, 'warn'],
-    [{ isNamed: true, missing: true, usual: true }, 'warn'],
-    [{ isNamed: true, missing: false, usual: true }, ''],
-  ])('given the catalog row %j, logs at level "%s"', async ({ isNamed, ...row }, outcome) => {
-    expect(await loggedLevels(isNamed, [{ place: 'there', ...row }])).toBe(outcome);
+    [{ isNamed: false, missing: true }, 'invalid-option'],
+    [{ isNamed: false, missing: false }, 'warn'],
+    [{ isNamed: true, missing: true }, ''],
+    [{ isNamed: true, missing: false }, ''],
+  ])('given %j, ends with "%s"', async ({ isNamed, missing }, outcome) => {
+    const opening = loggedLevels(isNamed, [{ place: 'there', missing }]);
+    expect(await opening.catch((error: { code: string }) => error.code)).toBe(outcome);
   });
 
   it('warns if both stores are created concurrently', async () => {
@@ -40,6 +40,11 @@ it.each([
   const query = () => Promise.reject(Object.assign(new Error('no catalog'), { code }));
   const opening = { opener: 'sqlStore', table: 'store_head', isNamed: false, query } as const;
   let outcome = '';
-  await createAndWarnOfOtherStore(opening, async () => void (outcome = 'created')).catch(() => (outcome = 'failed'));
+  await createUnlessOtherStore(opening, async () => void (outcome = 'created')).catch(() => (outcome = 'failed'));
   expect(outcome).toBe(expected);
+});
+
+it('`connectPostgres` refuses a URL with a schema unless the option `schema` is set', async () => {
+  const options = { url: 'postgres://db.invalid/shop?schema=staging', lazyConnect: true };
+  await expect(connectPostgres(options)).rejects.toThrow('the url names the schema staging');
 });

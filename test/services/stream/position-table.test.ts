@@ -18,15 +18,21 @@ function open() {
 it.each([
   [{}, 7],
   [{ offset: 9 }, 9],
-  [{ offset: 9, isCopy: true }, 7],
-  [{ offset: 3, isCopy: true }, 3],
+  [{ offset: 0, isCopy: true }, 0],
   [{ seek: { id: 's', offset: 2 } }, 2],
-  [{ offset: 9, isCopy: true, seek: { id: 's', offset: 2 } }, 2],
-  [{ offset: 9, isCopy: true, seek: { id: 's', offset: 8 } }, 7],
+  [{ offset: 2, isCopy: true, seek: { id: 's', offset: 2 } }, 2],
   [{ offset: 5, seek: { id: 's', offset: 2 } }, 5],
 ])('a new position row for the assignment %j starts at offset %i', async (assignment, offset) => {
   expect(await open().claim(CLAIM, { ...NEW, ...assignment }, first)).toMatchObject({ offset, death: null });
 });
+
+it.each([null, { id: 's', offset: 2 }])(
+  '`claim` refuses to replace a lost row after the applied seek %j',
+  async (seek) => {
+    const claiming = open().claim(CLAIM, { ...NEW, offset: 9, isCopy: true, seek }, first);
+    await expect(claiming).rejects.toMatchObject({ code: 'foreign-position' });
+  },
+);
 
 it.each([
   [{ offset: 3 }, 8, 'begun'],

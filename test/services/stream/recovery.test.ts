@@ -31,6 +31,7 @@ async function setUpLedger() {
     backUp: () => tables.forEach((name) => sqlite.exec(`CREATE TABLE old_${name} AS SELECT * FROM ${name}`)),
     restore: () =>
       tables.forEach((name) => sqlite.exec(`DELETE FROM ${name}; INSERT INTO ${name} SELECT * FROM old_${name}`)),
+    rewind: () => sqlite.exec('DELETE FROM seen; UPDATE quorate_stream_positions SET place = 0'),
     wipe: () => sqlite.exec('DELETE FROM seen; DROP TABLE quorate_stream_positions'),
   };
 }
@@ -46,32 +47,43 @@ it.each([
 });
 
 describe('a consumer database that was restored or wiped', () => {
-  it.each(['restore', 'wipe'] as const)(
-    'redelivers lost records after a %s, except records that a seek skipped',
-    async (loss) => {
-      const ledger = await setUpLedger();
-      const work = async () => {
-        const consumer = ledger.start();
-        await ledger.world.run(1);
-        await ledger.caughtUp();
-        await ledger.world.end(consumer.close());
-      };
+  it('redelivers lost records after a restore, except records that a seek skipped', async () => {
+    const ledger = await setUpLedger();
+    const work = async () => {
+      const consumer = ledger.start();
+      await ledger.world.run(1);
+      await ledger.caughtUp();
+      await ledger.world.end(consumer.close());
+    };
+    await work();
+    ledger.backUp();
+    for (const from of [3, 6]) {
+      await ledger.append(from, from + 2);
       await work();
-      ledger.backUp();
-      for (const from of [3, 6]) {
-        await ledger.append(from, from + 2);
-        await work();
-        await ledger.append(from + 2, from + 3);
-        await ledger.seek(from + 3);
-        await work();
-      }
-      expect(ledger.options.log).not.toHaveBeenCalled();
-      ledger[loss]();
+      await ledger.append(from + 2, from + 3);
+      await ledger.seek(from + 3);
       await work();
-      expect(ledger.rows()).toEqual([0, 1, 2, 3, 4, 6, 7]);
-      expect(ledger.options.log).toHaveBeenCalledOnce();
-    },
-  );
+    }
+    expect(ledger.options.log).not.toHaveBeenCalled();
+    ledger.restore();
+    await work();
+    expect(ledger.rows()).toEqual([0, 1, 2, 3, 4, 6, 7]);
+    expect(ledger.options.log).toHaveBeenCalledOnce();
+  });
+
+  it('applies no record again after a wipe, until a seek', async () => {
+    const { world, start, caughtUp, wipe, rows, seek } = await setUpLedger();
+    const consumer = start();
+    await caughtUp();
+    await world.end(consumer.close());
+    wipe();
+    start();
+    await world.run(60_000);
+    expect(rows()).toEqual([]);
+    await seek(0);
+    await caughtUp();
+    expect(rows()).toEqual(range(3));
+  });
 
   it.each(['write', 'wait', 'timer'])('a running consumer detects the restore on its next %s', async (by) => {
     const { world, start, caughtUp, append, backUp, restore, rows } = await setUpLedger();
@@ -87,17 +99,17 @@ describe('a consumer database that was restored or wiped', () => {
   });
 
   it('marks a projection as not ready in all processes until it has caught up', async () => {
-    const { world, stream, add, options, wipe, rows } = await setUpLedger();
+    const { world, stream, add, options, rewind, rows } = await setUpLedger();
     const totals = new Projection(stream, 'p');
     const reader = new Projection(world.open().stream('s'), 'p');
     const stopped = await world.end(totals.run(1, () => {}));
     await world.end(totals.untilReady(1).then(() => stopped.close()));
     const projector = await world.end(totals.run(2, add, options));
     await world.end(totals.untilReady(2));
-    wipe();
+    rewind();
     expect(await world.end(totals.untilReady(2).then(rows))).toEqual(range(3));
     await world.end(projector.close().then(() => projector.consumer.group.pause()));
-    wipe();
+    rewind();
     await world.end(totals.run(2, add, options));
     expect(await world.end(reader.current())).toBeNull();
     await world.end(projector.consumer.group.resume());

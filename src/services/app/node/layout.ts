@@ -214,7 +214,10 @@ async function createApp(query: Query, scan: SchemaScan, naming: TableNaming): P
     return void (await query(createSchemaSql(prefix, LOCK_TIMEOUT_MS)));
   if (!writable) {
     const remedy = 'grant it CREATE on that schema, or open the app once with a role that has this permission';
-    throw new QuorateError('no-permission', `this role may not create the app's tables in the schema ${name}; ${remedy}`);
+    throw new QuorateError(
+      'no-permission',
+      `this role may not create the app's tables in the schema ${name}; ${remedy}`,
+    );
   }
   await query(storeSchemaOf('postgres', qualifierIn('postgres', name) + appTableNames(prefix).store)[0]!);
 }

@@ -4,7 +4,14 @@ import { reasonOf } from '../../../base/core/reason.ts';
 import type { EngineTls } from '../../../io/client/tls.ts';
 import { isRefusedLogin } from '../../../io/sql/errors.ts';
 import { splitHosts } from '../../../io/sql/postgres-url.ts';
-import { forcesVerification, hasVerificationFlag, parametersOf, readUrlTls, unenforcedError, type SecuredUrl } from '../../../io/sql/url-tls.ts';
+import {
+  forcesVerification,
+  hasVerificationFlag,
+  parametersOf,
+  readUrlTls,
+  unenforcedError,
+  type SecuredUrl,
+} from '../../../io/sql/url-tls.ts';
 
 /**
  * Whether the URL or environment has TLS settings that `pg` interprets itself. These are left to `pg`: it verifies

@@ -62,7 +62,9 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
   };
   const connections = { database: checkDatabase(database), listen: undefined, log: options.log };
   if (database.dialect !== 'postgres') return sqlStoreOn(connections, { ...options, prefix });
-  return sqlStoreOn(connections, { ...options, prefix }, (create, qualifier) => createUnlessOtherStore({ ...target, table: qualifier + target.table }, create));
+  return sqlStoreOn(connections, { ...options, prefix }, (create, qualifier) =>
+    createUnlessOtherStore({ ...target, table: qualifier + target.table }, create),
+  );
 }
 
 /** Like {@link sqlStore}, on connections shared with other engines. */

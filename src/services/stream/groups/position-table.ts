@@ -245,7 +245,11 @@ export class PositionTable {
     const [database, name] = [scopeToCall(this.database), this.#table];
     if (this.#qualifier === undefined || name.includes('.')) return name;
     const group = row.replace(/\d+$/, '');
-    const candidates = [this.#qualifier + name, name, ...(database.dialect === 'postgres' ? [`public.${name}`, `${APP_SCHEMA}.${name}`] : [])];
+    const candidates = [
+      this.#qualifier + name,
+      name,
+      ...(database.dialect === 'postgres' ? [`public.${name}`, `${APP_SCHEMA}.${name}`] : []),
+    ];
     for (const table of candidates) {
       const select = statement(
         database.dialect,
@@ -275,23 +279,20 @@ function parseLast(text: string): Fingerprint | undefined {
   return checksum === undefined ? undefined : { offset: Number(offset), print: Number(checksum) };
 }
 
-/**
- * The initial offset of a new row, before {@link resume} adjusts it. It skips no unhandled record. If `isCopy` is set,
- * the engine's offset only mirrors a database position, and so may be ahead of this database.
- */
+/** The initial offset of a new row, before {@link resume} adjusts it. It skips no unhandled record. */
 async function startOf(
   position: EnginePosition,
   metadata: CommitMetadata,
   first: () => Promise<number>,
 ): Promise<number> {
   if (newSeekOf(position, metadata) !== null) return 0;
-  if (!position.isCopy && position.offset !== null) return position.offset;
-  return Math.min(await first(), position.offset ?? Infinity, position.seek?.offset ?? Infinity);
+  return position.offset ?? Math.min(await first(), position.seek?.offset ?? Infinity);
 }
 
 function lostPositionError(table: string, { name }: PositionClaim, offset: number): QuorateError {
   const problem = `the table ${table} has no position ${name}, although its group has reached offset ${offset}, so records could be applied twice`;
-  const remedy = "restore the table, or use the database of the group's other consumers; for a new database, call seek('start') on the group";
+  const remedy =
+    "restore the table, or use the database of the group's other consumers; for a new database, call seek('start') on the group";
   return new QuorateError('foreign-position', `${problem}; ${remedy}`);
 }
 

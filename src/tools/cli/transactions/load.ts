@@ -31,8 +31,7 @@ export async function requireTable(
   database: Database,
   table: string,
   remedy: string,
-  findQualifier = async (query: Query): Promise<string> =>
-    (await locate(database, query, table)).qualifier,
+  findQualifier = async (query: Query): Promise<string> => (await locate(database, query, table)).qualifier,
 ): Promise<void> {
   const timeoutOptions = { clock: database.clock, what: 'the database', ...COMMAND_TIMEOUT };
   const exists = async (query: Query): Promise<boolean> =>

@@ -1,5 +1,5 @@
 // A PostgreSQL dump of an app.
-import { startPostgres } from './support/postgres.js';
+import { startPostgresForApp } from './support/postgres.js';
 import { appIn } from './support/app.js';
 
-export const { make, check } = appIn(startPostgres);
+export const { make, check } = appIn(startPostgresForApp);

@@ -82,9 +82,15 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
   it.concurrent('fails with `unauthorized` when the password is wrong', async () => {
     const guarded = await startNats('--user', 'me', '--pass', 'right');
     const servers = urlOf(guarded.port);
-    await expect(open({ servers, user: 'me', pass: 'wrong' })).rejects.toMatchObject({ code: 'unauthorized' });
-    await (await open({ servers, user: 'me', pass: 'right' })).close();
+    await expect(open({ servers, username: 'me', password: 'wrong' })).rejects.toMatchObject({ code: 'unauthorized' });
+    await (await open({ servers, username: 'me', password: 'right' })).close();
     await guarded.stop();
+  });
+
+  it.concurrent('refuses a server without TLS at a `tls://` address', async () => {
+    const plain = await startNats();
+    const opening = open({ servers: `tls://127.0.0.1:${plain.port}` }).finally(() => plain.stop());
+    await expect(opening).rejects.toMatchObject({ code: 'wrong-server' });
   });
 
   it.concurrent('rejects invalid `bucket` and `servers` options', async () => {

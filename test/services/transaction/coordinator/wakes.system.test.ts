@@ -36,7 +36,8 @@ describe.runIf(isInstalled('postgres'))('on PostgreSQL', () => {
       await jobs.createTables();
       for (const each of [jobs, app.jobs]) each.queue('mails').work(() => {});
       app.streams.stream('orders').consume('billing', () => {});
-      await using worker = openCoordinator({ store: new TransactionTable(app.database!), ...RARE_POLLS, onError() {} });
+      const store = new TransactionTable(app.database!, { table: 'quorate.quorate_transactions' });
+      await using worker = openCoordinator({ store, ...RARE_POLLS, onError() {} });
       await expectWakes(app.sagas, worker, async () => {});
       const listeners = "FROM pg_stat_activity WHERE query ILIKE 'listen%'";
       const [lost, ...others] = (await pool.query(`SELECT pid, pg_terminate_backend(pid) ${listeners}`)).rows;

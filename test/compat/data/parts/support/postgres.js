@@ -25,3 +25,17 @@ export async function startPostgres() {
     },
   };
 }
+
+/** As `startPostgres`, for an app that names no schema. 1.1.0 finds an app in the schema `quorate` only by name. */
+export async function startPostgresForApp() {
+  const server = await startPostgres();
+  const engine = {
+    ...server,
+    async load(folder) {
+      await server.load(folder);
+      const { rowCount } = await server.run("SELECT 1 WHERE to_regclass('quorate.quorate_jobs_jobs') IS NOT NULL");
+      if (rowCount > 0) engine.url = `${server.url}?schema=quorate`;
+    },
+  };
+  return engine;
+}
