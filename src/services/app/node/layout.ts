@@ -183,7 +183,11 @@ async function scanSchemas(query: Query, naming: TableNaming): Promise<SchemaSca
       `the schema ${main.name} has the app's jobs, streams and sagas, but its store of keys, locks and id counters is missing there and in the schema ${prefix}`,
       `call createTables() of a sqlStore with the prefix ${main.name}.${prefix}_store`,
     );
-  else if (store === 'schema' && storeSchema?.comment === APP_COMMENT && !all.some((each) => has(each, 'jobs')))
+  else if (
+    store === 'schema' &&
+    storeSchema?.comment === APP_COMMENT &&
+    !all.some((each) => has(each, 'jobs') && !has(each, 'store'))
+  )
     loss = lostDataError(
       `the schema ${prefix} has an app's store, but the app's other tables are missing`,
       `run COMMENT ON SCHEMA "${prefix}" IS NULL`,

@@ -6,8 +6,9 @@ import type { Cancel } from '../../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import { Database } from '../../../../io/sql/database.ts';
 import { loadPg } from '../../../../services/app/node/databases.ts';
-import { parseDatabaseLocation } from '../../../../services/app/node/location.ts';
+import { appTableNames } from '../../../../services/app/node/location.ts';
 import { openOnDatabase } from '../../../../services/app/node/sql.ts';
+import { sqlStoreOn } from '../../../../services/coordination/sql/sql-store.ts';
 import type { AppWorld } from '../world.ts';
 import { selectText, type Backend } from './backend.ts';
 import { PgliteBackend } from './pglite.ts';
@@ -70,8 +71,16 @@ export class DatabaseFixture {
       // Do not wait for a turn of the event loop: the global timers may still be simulated by a test app that was left
       // open.
       database.needsOwnTurn = false;
-      await (await openOnDatabase(parseDatabaseLocation(database, undefined), {})).close();
       if (backend.dialect === 'postgres') [this.#schema] = selectText(backend, 'SELECT current_schema()').flat();
+      // Simulated processes use the plain store tables, which the app adopts.
+      const store = sqlStoreOn(
+        { database, listen: undefined, schema: this.#schema },
+        { prefix: appTableNames().store },
+      );
+      await store.createTables().finally(() => store.close());
+      await (
+        await openOnDatabase({ engine: 'database', database, schema: this.#schema, prefix: undefined }, {})
+      ).close();
       this.#exploration = exploration;
     }
     this.#restore = backend.snapshot();
