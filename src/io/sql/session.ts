@@ -18,12 +18,12 @@ export const NOTHING = raw('');
 export class SqlSession<Table extends string> {
   readonly dialect: SqlDialect;
   readonly prefix: string;
-  readonly qualifier: string;
+  readonly #qualifier: string;
   readonly #query: DriverQuery;
 
   /** @param qualifier - the schema and a dot, if `prefix` has none */
   constructor(dialect: SqlDialect, prefix: string, query: DriverQuery, qualifier = '') {
-    this.qualifier = qualifier;
+    this.#qualifier = qualifier;
     this.dialect = dialect;
     this.prefix = prefix;
     this.#query = query;
@@ -42,7 +42,7 @@ export class SqlSession<Table extends string> {
   /** A table reference. MySQL gets an index hint, because a full scan would block on every uncommitted inserted row. */
   table(name: Table, index?: 'PRIMARY' | `by_${string}`): Sql {
     return raw(
-      `${this.qualifier}${this.prefix}_${name}${index && this.dialect === 'mysql' ? ` FORCE INDEX (${index})` : ''}`,
+      `${this.#qualifier}${this.prefix}_${name}${index && this.dialect === 'mysql' ? ` FORCE INDEX (${index})` : ''}`,
     );
   }
 

@@ -62,9 +62,7 @@ export class SqlStoreEngine implements StoreEngine {
   readonly access: TableAccess<StoreTables>;
   readonly #calls: EngineCalls;
   readonly #poller: RevisionPoller;
-  /** One detector per schema, since each tenant's tables have their own revisions. */
-  readonly #rollbacks = new Map<string, RollbackDetector>();
-  readonly #report: Report;
+  readonly #rollbacks: RollbackDetector;
   readonly #reads: Batch<RangeQuery & BatchedCall<Listing>>;
   readonly #writes: Batch<SqlWrite & BatchedCall<SqlWriteResult>>;
   readonly #sessionChanges: Batch<SessionChange & BatchedCall<string>>;
@@ -85,7 +83,7 @@ export class SqlStoreEngine implements StoreEngine {
       sessionOf: (query, qualifier) => new StoreTables(dialect, prefix, query, qualifier),
     });
     this.#calls = new EngineCalls({ engine: dialect, clock, timeoutMs: callTimeoutMs });
-    this.#report = report;
+    this.#rollbacks = new RollbackDetector('the database', report, WRITES_LOST);
     this.#poller = new RevisionPoller({
       clock,
       pollMs,
@@ -147,7 +145,7 @@ export class SqlStoreEngine implements StoreEngine {
     work: (tables: StoreTables, firstRevision: bigint) => Promise<Result>,
   ): Promise<Result> {
     const { checkRevision, lastRevision, result } = await this.access.transaction(signal, async (tables) => {
-      const checkRevision = this.#beginRollbackCheck(tables);
+      const checkRevision = this.#rollbacks.beginCheck();
       checkRevision(await tables.revision());
       const firstRevision = await tables.begin(count);
       return {
@@ -159,14 +157,6 @@ export class SqlStoreEngine implements StoreEngine {
     // The check also records the highest revision seen, so pass it the new revision only after the commit.
     checkRevision(lastRevision);
     return result;
-  }
-
-  #beginRollbackCheck({ qualifier }: StoreTables): (revision: bigint) => bigint {
-    const detector = this.#rollbacks.getOrInsertComputed(
-      qualifier,
-      () => new RollbackDetector('the database', this.#report, WRITES_LOST),
-    );
-    return detector.beginCheck();
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
@@ -193,7 +183,7 @@ export class SqlStoreEngine implements StoreEngine {
   async #listAll(queries: readonly RangeQuery[], signal: AbortSignal): Promise<readonly Listing[]> {
     const list = (): ReturnType<StoreTables['list']> =>
       this.access.read(signal, async (tables) => {
-        const checkRevision = this.#beginRollbackCheck(tables);
+        const checkRevision = this.#rollbacks.beginCheck();
         const found = await tables.list(queries);
         for (const { revision } of found.listings) checkRevision(revision);
         return found;

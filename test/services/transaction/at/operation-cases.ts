@@ -17,8 +17,8 @@ export function operationCases(fixture: DatabaseFixture): void {
   let at: AtBranches;
   let warnings: string[];
 
-  const branchesOf = (database: Database, strict = true): AtBranches =>
-    new AtBranches(database, { strict, log: (_: string, message: string) => void warnings.push(message) });
+  const branchesOf = (database: Database, strict = true, table = 'quorate_fence'): AtBranches =>
+    new AtBranches(database, { strict, table, log: (_: string, message: string) => void warnings.push(message) });
   const run = async (...texts: string[]): Promise<void> => {
     for (const text of texts) await fixture.database.connection((query) => query(text));
   };
@@ -158,7 +158,11 @@ export function operationCases(fixture: DatabaseFixture): void {
   it('loses no changes when another program uses a different quorate_undo table', async () => {
     await expectUndone();
     await run('CREATE SCHEMA other');
-    const other = branchesOf(connectWith(dialect === 'mysql' ? 'USE other' : 'SET search_path = other, public'));
+    const other = branchesOf(
+      connectWith(dialect === 'mysql' ? 'USE other' : 'SET search_path = other, public'),
+      true,
+      'other.quorate_fence',
+    );
     const name = `${dialect === 'mysql' ? 'test' : 'public'}.${t}`;
     await expectUndone(at, t, async () => {
       await expect(other.install(name)).rejects.toMatchObject({ code: 'table-in-use' });

@@ -16,7 +16,7 @@ describe.runIf(isInstalled('postgres'))('on PostgreSQL', () => {
     const pool = new pg.Pool({ connectionString: postgresUrl(server.port) }).on('error', () => {});
     onTestFinished(() => pool.end().then(() => server.stop()));
     await using app = await openApp(postgresUrl(server.port), { coordinator: RARE_POLLS });
-    const store = new TransactionTable(postgresDatabase(pool));
+    const store = new TransactionTable(postgresDatabase(pool), { table: 'quorate.quorate_transactions' });
     await using worker = openCoordinator({ store, ...RARE_POLLS });
     await expectWakes(app.sagas, worker, async () => {});
     await store.create({ id: 'open', name: 'other', input: '', dueInMs: 0 });
