@@ -27,7 +27,7 @@ const keyOf = (table: string): string => `'${table.slice(table.indexOf('.') + 1)
  * Checks the format of the tables, creates what is missing, and records the format of the new tables.
  *
  * @param schema - as for {@link createMissing}; all its tables are in one database schema
- * @param isDisposable - whether the tables hold no lasting data, so that empty ones may replace lost ones
+ * @param isDisposable - whether empty tables may replace lost ones
  * @throws QuorateError with code `unknown-format`, or `missing-table` if a table has existed and is gone. Nothing is
  *   changed then
  */

@@ -104,10 +104,12 @@ export function inAppSchema(database: Database, name: string): string {
 /** One of quorate's tables in the user's database. */
 export class SqlTable {
   readonly database: Database;
-  readonly name: string;
+  /** The name for statements. `create` qualifies it if a disposable table is not on the search path. */
+  name: string;
+  readonly #givenName: string;
   /** The statements that create the table, for your own migrations. */
   readonly schema: readonly string[];
-  /** Whether the table holds no lasting data, so that an empty one may replace it. */
+  /** Whether the table may be replaced with an empty one if it is lost. */
   isDisposable = false;
   #isChecked = false;
   #check: { readonly done: Promise<unknown>; readonly sharedUntil: number } | null = null;
@@ -125,7 +127,7 @@ export class SqlTable {
   ) {
     this.database = withOwnTurns(checkDatabase(database));
     checkTable('table', typeof name === 'string' ? name.replace(QUALIFIER, '') : name);
-    this.name = name;
+    this.name = this.#givenName = name;
     const { dialect } = database;
     const index = `${name.slice(name.indexOf('.') + 1)}_${indexed}`;
     const definitions = [...columns(columnTypes[dialect])];
@@ -144,11 +146,12 @@ export class SqlTable {
    * @param schema - the statements for this table and its related tables and indexes
    */
   async create(schema = this.schema): Promise<void> {
-    const { database, name, isDisposable } = this;
+    const [{ database, isDisposable }, name] = [this, this.#givenName];
     const { qualifier, isOffPath } = await locateTable(database, name);
-    // The statements use the name as it was given, so a new table on the path would hide the app's.
+    // Other tables keep the given name in their statements, and a new table on the path would hide the app's.
     if (isOffPath && !isDisposable) throw ambiguousTableError(name, [APP_SCHEMA], 'that is not on the search path');
-    await prepareTables(database, qualifyTables(schema, isOffPath ? '' : qualifier), undefined, isDisposable);
+    await prepareTables(database, qualifyTables(schema, qualifier), undefined, isDisposable);
+    if (isOffPath) this.name = qualifier + name;
     this.#isChecked = true;
   }
 

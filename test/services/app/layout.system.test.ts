@@ -8,6 +8,7 @@ import { openApp } from '../../../src/entries/app.ts';
 import { Mutex } from '../../../src/entries/coordination.ts';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
 import { sqlJobs } from '../../../src/entries/jobs/sql.ts';
+import { SqlRateLimiter } from '../../../src/entries/resilience.ts';
 import { mysqlDatabase, postgresDatabase, type Database } from '../../../src/entries/sql.ts';
 import { sqlStreams } from '../../../src/entries/stream/sql.ts';
 import { Outbox, TransactionTable } from '../../../src/entries/transaction.ts';
@@ -106,6 +107,13 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     await using jobs = sqlJobs({ database });
     await using store = await connectPostgres({ url: urlFor('shop') });
     expect([(await jobs.queue('mails').counts()).waiting, (await store.get('key'))?.text]).toEqual([1, 'value']);
+  });
+
+  it('shares its rate limits with a `SqlRateLimiter`', async () => {
+    const database = postgresDatabase(poolOf('shop'));
+    await touchAllParts(database);
+    const limiter = new SqlRateLimiter({ ...RULE, limit: 1, name: 'visits', database });
+    expect([await limiter.allow('ann'), await schemasWithTables()]).toEqual([false, ['quorate']]);
   });
 
   it('keeps a `TransactionTable` from creating a second table of sagas', async () => {

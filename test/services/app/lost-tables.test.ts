@@ -1,7 +1,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
-import { SqlRateLimiter } from '../../../src/traffic/resilience/fleet/sql-rate-limiter.ts';
+import { SqlRateLimiter } from '../../../src/entries/resilience.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
 import { Inbox } from '../../../src/entries/transaction.ts';
 import { RULE } from './all-parts.ts';

@@ -159,7 +159,7 @@ async function scanSchemas(query: Query, naming: TableNaming): Promise<SchemaSca
   const needsAppSchema = isForAppSchema && appSchema === undefined && (await isSchemaFree(query, APP_SCHEMA));
   const main = (schema === undefined ? existing : first) ?? (isForAppSchema && appSchema?.writable ? appSchema : first);
   if (main === undefined) throw missingSchemaError(schema);
-  // Rate limits hold no lasting data, so a table of `SqlRateLimiter` elsewhere on the path does not count.
+  // A table of `SqlRateLimiter` alone does not decide where the app is.
   const schemaOf = (part: AppPartName): AppSchema => (part === 'limits' ? main : (find(part) ?? main));
 
   const others = all.filter((each) => each !== main && hasApp(each));

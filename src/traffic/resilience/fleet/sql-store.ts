@@ -65,7 +65,7 @@ export class SqlStore implements LimitStore {
   readonly prefix: string;
   readonly #table: SqlTable;
   /** The PostgreSQL statements for a single charge, for one charge per key, and for several charges per key. */
-  readonly #upserts: Readonly<Record<'single' | 'oneEach' | 'manyEach', Upsert>>;
+  #upserts: Readonly<Record<'single' | 'oneEach' | 'manyEach', Upsert> & { table: string }> | undefined;
   readonly #clock: Clock;
   readonly #report: Report;
   /** Whether PostgreSQL has shown that its default isolation is stricter than READ COMMITTED. */
@@ -77,11 +77,6 @@ export class SqlStore implements LimitStore {
   constructor(table: SqlTable, prefix: string, options: ReportOptions & { readonly clock?: Clock }) {
     this.prefix = prefix;
     this.#table = table;
-    this.#upserts = {
-      single: buildSingleUpsert(table.name),
-      oneEach: buildBatchUpsert(table.name, debtAfterOneSql),
-      manyEach: buildBatchUpsert(table.name, debtAfterManySql),
-    };
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
   }
@@ -117,6 +112,14 @@ export class SqlStore implements LimitStore {
   #write(database: Database, charges: Charges, capacity: number): Promise<readonly Row[]> {
     if (database.dialect !== 'postgres')
       return database.transaction((query) => this.#readAndWrite(query, charges, capacity));
+    const { name: table } = this.#table;
+    if (this.#upserts?.table !== table)
+      this.#upserts = {
+        table,
+        single: buildSingleUpsert(table),
+        oneEach: buildBatchUpsert(table, debtAfterOneSql),
+        manyEach: buildBatchUpsert(table, debtAfterManySql),
+      };
     const [id, [first, second]] = charges.entries().next().value!;
     if (charges.size === 1 && second === undefined) {
       const newDebt = Math.floor(debtAfter(0, first!, capacity));
