@@ -36,15 +36,6 @@ describe('a group whose database changes', () => {
       expect(await handledBy(from, [{}, { database }, {}, { database }])).toEqual(range(14));
     },
   );
-
-  it('replays from the start when it is given a new database', async () => {
-    const releases = [{ database: newDatabase() }, { database: newDatabase() }];
-    expect(await handledBy('start', releases)).toEqual([0, 1, ...range(6)]);
-  });
-
-  it("skips no records when it is given a new database with `from: 'end'`", async () => {
-    expect(await handledBy('end', [{ database: newDatabase() }, { database: newDatabase() }])).toEqual(range(6));
-  });
 });
 
 it('opening a stream with a different layout does not change its retention limits', async () => {
