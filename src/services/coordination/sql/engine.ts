@@ -40,7 +40,7 @@ interface SqlEngineOptions {
    */
   readonly report?: Report;
   /** Wraps the creation of missing tables. */
-  readonly aroundCreation?: (create: () => Promise<void>) => Promise<void>;
+  readonly aroundCreation?: (create: () => Promise<void>, qualifier: string) => Promise<void>;
 }
 
 /** Opens or ends a session. Runs under the global write lock, with its own revision. */
@@ -62,9 +62,7 @@ export class SqlStoreEngine implements StoreEngine {
   readonly access: TableAccess<StoreTables>;
   readonly #calls: EngineCalls;
   readonly #poller: RevisionPoller;
-  /** One detector per schema, since each tenant's tables have their own revisions. */
-  readonly #rollbacks = new Map<string, RollbackDetector>();
-  readonly #report: Report;
+  readonly #rollbacks: RollbackDetector;
   readonly #reads: Batch<RangeQuery & BatchedCall<Listing>>;
   readonly #writes: Batch<SqlWrite & BatchedCall<SqlWriteResult>>;
   readonly #sessionChanges: Batch<SessionChange & BatchedCall<string>>;
@@ -81,12 +79,11 @@ export class SqlStoreEngine implements StoreEngine {
       what: 'store',
       schema: storeSchemaOf(dialect, prefix),
       lastTable: `${prefix}_entries`,
-      isDurable: true,
       aroundCreation,
       sessionOf: (query, qualifier) => new StoreTables(dialect, prefix, query, qualifier),
     });
     this.#calls = new EngineCalls({ engine: dialect, clock, timeoutMs: callTimeoutMs });
-    this.#report = report;
+    this.#rollbacks = new RollbackDetector('the database', report, WRITES_LOST);
     this.#poller = new RevisionPoller({
       clock,
       pollMs,
@@ -148,7 +145,7 @@ export class SqlStoreEngine implements StoreEngine {
     work: (tables: StoreTables, firstRevision: bigint) => Promise<Result>,
   ): Promise<Result> {
     const { checkRevision, lastRevision, result } = await this.access.transaction(signal, async (tables) => {
-      const checkRevision = this.#beginRollbackCheck(tables);
+      const checkRevision = this.#rollbacks.beginCheck();
       checkRevision(await tables.revision());
       const firstRevision = await tables.begin(count);
       return {
@@ -160,14 +157,6 @@ export class SqlStoreEngine implements StoreEngine {
     // The check also records the highest revision seen, so pass it the new revision only after the commit.
     checkRevision(lastRevision);
     return result;
-  }
-
-  #beginRollbackCheck({ qualifier }: StoreTables): (revision: bigint) => bigint {
-    const detector = this.#rollbacks.getOrInsertComputed(
-      qualifier,
-      () => new RollbackDetector('the database', this.#report, WRITES_LOST),
-    );
-    return detector.beginCheck();
   }
 
   async get(key: string, signal?: AbortSignal): Promise<Entry | null> {
@@ -194,7 +183,7 @@ export class SqlStoreEngine implements StoreEngine {
   async #listAll(queries: readonly RangeQuery[], signal: AbortSignal): Promise<readonly Listing[]> {
     const list = (): ReturnType<StoreTables['list']> =>
       this.access.read(signal, async (tables) => {
-        const checkRevision = this.#beginRollbackCheck(tables);
+        const checkRevision = this.#rollbacks.beginCheck();
         const found = await tables.list(queries);
         for (const { revision } of found.listings) checkRevision(revision);
         return found;

@@ -39,12 +39,14 @@ const SWEEP = { rows: 1000, afterCharges: 500, afterMs: 1000, afterFailureMs: 60
  */
 export function limitTable(database: Database, name: string): SqlTable {
   const debt = (): string[] => (database.dialect === 'postgres' ? ['debt bigint NOT NULL DEFAULT 0'] : []);
-  return new SqlTable(
+  const table = new SqlTable(
     database,
     name,
     (types) => [`id ${types.name} PRIMARY KEY`, 'full_at bigint NOT NULL', ...debt()],
     null,
   );
+  table.isDisposable = true;
+  return table;
 }
 
 /** A request's charges, by row id. */
@@ -63,7 +65,7 @@ export class SqlStore implements LimitStore {
   readonly prefix: string;
   readonly #table: SqlTable;
   /** The PostgreSQL statements for a single charge, for one charge per key, and for several charges per key. */
-  readonly #upserts: Readonly<Record<'single' | 'oneEach' | 'manyEach', Upsert>>;
+  #upserts: Readonly<Record<'single' | 'oneEach' | 'manyEach', Upsert> & { table: string }> | undefined;
   readonly #clock: Clock;
   readonly #report: Report;
   /** Whether PostgreSQL has shown that its default isolation is stricter than READ COMMITTED. */
@@ -75,11 +77,6 @@ export class SqlStore implements LimitStore {
   constructor(table: SqlTable, prefix: string, options: ReportOptions & { readonly clock?: Clock }) {
     this.prefix = prefix;
     this.#table = table;
-    this.#upserts = {
-      single: buildSingleUpsert(table.name),
-      oneEach: buildBatchUpsert(table.name, debtAfterOneSql),
-      manyEach: buildBatchUpsert(table.name, debtAfterManySql),
-    };
     this.#clock = checkClock(options.clock);
     this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
   }
@@ -115,6 +112,14 @@ export class SqlStore implements LimitStore {
   #write(database: Database, charges: Charges, capacity: number): Promise<readonly Row[]> {
     if (database.dialect !== 'postgres')
       return database.transaction((query) => this.#readAndWrite(query, charges, capacity));
+    const { name: table } = this.#table;
+    if (this.#upserts?.table !== table)
+      this.#upserts = {
+        table,
+        single: buildSingleUpsert(table),
+        oneEach: buildBatchUpsert(table, debtAfterOneSql),
+        manyEach: buildBatchUpsert(table, debtAfterManySql),
+      };
     const [id, [first, second]] = charges.entries().next().value!;
     if (charges.size === 1 && second === undefined) {
       const newDebt = Math.floor(debtAfter(0, first!, capacity));

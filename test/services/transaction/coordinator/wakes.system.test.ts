@@ -16,7 +16,7 @@ describe.runIf(isInstalled('postgres'))('on PostgreSQL', () => {
     const pool = new pg.Pool({ connectionString: postgresUrl(server.port) }).on('error', () => {});
     onTestFinished(() => pool.end().then(() => server.stop()));
     await using app = await openApp(postgresUrl(server.port), { coordinator: RARE_POLLS });
-    const store = new TransactionTable(postgresDatabase(pool));
+    const store = new TransactionTable(postgresDatabase(pool), { table: 'quorate.quorate_transactions' });
     await using worker = openCoordinator({ store, ...RARE_POLLS });
     await expectWakes(app.sagas, worker, async () => {});
     await store.create({ id: 'open', name: 'other', input: '', dueInMs: 0 });
@@ -36,7 +36,8 @@ describe.runIf(isInstalled('postgres'))('on PostgreSQL', () => {
       await jobs.createTables();
       for (const each of [jobs, app.jobs]) each.queue('mails').work(() => {});
       app.streams.stream('orders').consume('billing', () => {});
-      await using worker = openCoordinator({ store: new TransactionTable(app.database!), ...RARE_POLLS, onError() {} });
+      const store = new TransactionTable(app.database!, { table: 'quorate.quorate_transactions' });
+      await using worker = openCoordinator({ store, ...RARE_POLLS, onError() {} });
       await expectWakes(app.sagas, worker, async () => {});
       const listeners = "FROM pg_stat_activity WHERE query ILIKE 'listen%'";
       const [lost, ...others] = (await pool.query(`SELECT pid, pg_terminate_backend(pid) ${listeners}`)).rows;
