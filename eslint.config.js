@@ -15,6 +15,7 @@ const nodeFiles = [
   'src/io/redis/connections.ts',
   'src/traffic/rpc/grpc/**/*.ts',
   'src/services/coordination/{etcd-server/**/*,zookeeper/**/*,nats/dial}.ts',
+  'src/services/stream/kafka/codecs.ts',
   'src/services/transaction/rabbitmq/publisher.ts',
   'src/tools/{cli,supervisor/run,supervisor/agent,testing/app}/**/*.ts',
   'src/tools/{supervisor/notify,inspect/page/files}.ts',
@@ -43,6 +44,7 @@ const packages = {
   'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+', 'node:.*'],
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
   'src/services/jobs/schedules/timing.ts': ['croner'],
+  'src/services/stream/kafka/codecs.ts': ['kafkajs', 'lz4-napi', 'snappy', 'node:.*'],
   'src/services/stream/nats/*.ts': ['@nats-io/[a-z-]+'], // types only
   'src/services/app/node/{databases,pg-pool}.ts': ['mysql2/promise', 'pg', 'node:.*'],
 };

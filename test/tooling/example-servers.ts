@@ -96,7 +96,5 @@ async function startKubernetesWithService(): Promise<Server> {
 async function startKafka(): Promise<Server> {
   const program = await buildKafkaMock();
   const mock = await program.start();
-  // kafkajs 2.2.4 sets a timer with a negative delay.
-  const env = { NODE_OPTIONS: '--disable-warning=TimeoutNegativeWarning' };
-  return { port: Number(mock.brokers[0]!.split(':')[1]), env, stop: () => mock.stop().then(() => program.remove()) };
+  return { port: Number(mock.brokers[0]!.split(':')[1]), stop: () => mock.stop().then(() => program.remove()) };
 }

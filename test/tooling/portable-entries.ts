@@ -31,6 +31,7 @@ const needNode = [
   'quorate/jobs/redis',
   'quorate/stream/redis',
   'quorate/stream/nats',
+  'quorate/stream/kafka',
   'quorate/supervisor',
 ];
 

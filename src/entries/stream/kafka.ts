@@ -4,11 +4,4 @@
  * @module stream/kafka
  */
 export { kafkaStreams, type KafkaStreamsOptions } from '../../services/stream/kafka/engine.ts';
-export type {
-  KafkaAdmin,
-  KafkaClient,
-  KafkaConnection,
-  KafkaConsumer,
-  KafkaMessage,
-  KafkaProducer,
-} from '../../services/stream/kafka/client.ts';
+export type { KafkaAdmin, KafkaClient, KafkaConnection } from '../../services/stream/kafka/client.ts';

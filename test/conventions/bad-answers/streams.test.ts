@@ -85,12 +85,12 @@ describeReader("the lookup of a Kafka topic's partitions", {
   error: /^(unauthorized|unavailable)/,
   open() {
     const source = new Source<Error>();
-    const fetchTopicMetadata = async () => {
+    const topics = new Topics({} as never, new VirtualClock());
+    vi.spyOn(topics.brokers, 'metadata').mockImplementation(async () => {
       if (source.read() === 0) throw failure('no topic', { type: 'UNKNOWN_TOPIC_OR_PARTITION' });
-      return { topics: [{ partitions: upTo(source.read()) }] };
-    };
-    const admin = { async connect() {}, async disconnect() {}, fetchTopicMetadata };
-    const topics = new Topics({ admin: () => admin, consumer() {} } as never, new VirtualClock());
+      const partitionMetadata = upTo(source.read()).map((partitionId) => ({ partitionId, leader: 1 }));
+      return { brokers: [], topicMetadata: [{ partitionMetadata }] };
+    });
     return source.giveTo(async () => (await topics.find('orders'))?.partitions ?? 0);
   },
 });
@@ -143,7 +143,7 @@ describeReader("the lookup of a Kafka topic's cleanup policy, which an ACL may h
     };
     const admin = { async connect() {}, async disconnect() {}, describeConfigs };
     const time = new VirtualTime();
-    const topics = new Topics({ admin: () => admin, consumer() {} } as never, time.clock, undefined, { log() {} });
+    const topics = new Topics({ createAdmin: () => admin } as never, time.clock, undefined, { log() {} });
     return source.giveTo(async () => ((await time.settled(topics.isCompacted('orders'))) ? source.answer : 0));
   },
 });

@@ -54,14 +54,16 @@ export default {
   'stream/kafka': {
     async 'a metadata request that times out does not restore the partition count of a deleted topic'() {
       const clock = new VirtualClock();
-      const metadataOf = (count: number) => async () => ({ topics: [{ partitions: range(count) }] });
-      const fetchTopicMetadata = vi.fn(metadataOf(3));
-      const admin = { async connect() {}, fetchTopicMetadata };
-      const topics = new Topics({ admin: () => admin, consumer() {} } as never, clock);
+      const metadataOf = (count: number) => async () => ({
+        brokers: [],
+        topicMetadata: [{ partitionMetadata: range(count).map((partitionId) => ({ partitionId, leader: 1 })) }],
+      });
+      const topics = new Topics({} as never, clock);
+      const metadata = vi.spyOn(topics.brokers, 'metadata').mockImplementation(metadataOf(3));
       const use = (partitions: number) => topics.withLayoutCheck({ ...infoOf(), partitions }, undefined, async () => 1);
       await use(3);
       await clock.run(600_000);
-      fetchTopicMetadata.mockImplementationOnce(never).mockImplementation(metadataOf(5));
+      metadata.mockImplementationOnce(never).mockImplementation(metadataOf(5));
       await drive(clock, Promise.all([use(3), use(5)]), 500);
       await expect(use(3)).rejects.toMatchObject({ code: 'layout-differs' });
     },

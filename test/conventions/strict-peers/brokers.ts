@@ -1,11 +1,14 @@
 import type { ConnectionOptions } from 'node:tls';
+import kafkajs from 'kafkajs';
 import { expect, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
 import { checkServerOptions } from '../../../src/io/client/settings.ts';
 import { Bucket } from '../../../src/services/coordination/nats/bucket.ts';
 import { dial } from '../../../src/services/coordination/nats/dial.ts';
 import { MAX_PAGE_BYTES } from '../../../src/services/stream/engine.ts';
-import { clusterOf } from '../../../src/services/stream/kafka/cluster.ts';
+import { Brokers } from '../../../src/services/stream/kafka/brokers.ts';
+import { internalsOf } from '../../../src/services/stream/kafka/client-internals.ts';
+import { addCodecs } from '../../../src/services/stream/kafka/codecs.ts';
 import { EARLIEST, LATEST, Leaders } from '../../../src/services/stream/kafka/leaders.ts';
 import { Server } from '../../../src/services/stream/nats/server.ts';
 import { drive } from '../../services/jobs/drive.ts';
@@ -14,13 +17,13 @@ import type { Rows } from '../parts.ts';
 
 function kafkaReader() {
   const clock = new VirtualClock();
-  const { cluster, topics } = new FakeKafka(clock);
+  const kafka = new FakeKafka(clock);
   const messages = ['0', '1', '2'].map((offset) => ({ offset, timestamp: '0', key: null, value: null }));
-  topics.set(
+  kafka.topics.set(
     't',
     [0, 1, 2].map(() => ({ start: 0, end: 3, messages })),
   );
-  return { clock, cluster, leaders: new Leaders(cluster, clock) };
+  return { clock, kafka, leaders: new Leaders(new Brokers(internalsOf(kafka).factory, clock), clock) };
 }
 
 /** A link to NATS that runs each action on a mock of JetStream. */
@@ -31,9 +34,10 @@ const linkTo = (jetStream: object) => ({
 export default {
   'stream/kafka': {
     async 'a Kafka fetch request has no duplicate partitions, and uses a size limit and read-committed mode'() {
-      const { clock, cluster, leaders } = kafkaReader();
+      const { clock, kafka, leaders } = kafkaReader();
+      await addCodecs(); // loads a module, which virtual time does not wait for
       await drive(clock, Promise.all([0, 1, 2, 1].map((from) => leaders.fetch('t', 2, from, undefined))));
-      expect(cluster.fetches).toMatchObject(
+      expect(kafka.callsOf('fetch')).toMatchObject(
         ['0', '1', '2'].map((fetchOffset) => ({
           isolationLevel: 1,
           topics: [{ topic: 't', partitions: [{ partition: 2, fetchOffset, maxBytes: MAX_PAGE_BYTES }] }],
@@ -42,15 +46,9 @@ export default {
     },
 
     async 'Kafka `listOffsets` requests use the read-uncommitted isolation level, like the admin client'() {
-      const { cluster, leaders } = kafkaReader();
-      const broker = await cluster.findBroker({ nodeId: '1' });
-      const sent: unknown[] = [];
-      cluster.findBroker = async () => ({
-        ...broker,
-        listOffsets: (request) => (sent.push(request), broker.listOffsets(request)),
-      });
+      const { kafka, leaders } = kafkaReader();
       for (const time of [EARLIEST, LATEST]) await leaders.offsetAt('t', 2, time, undefined);
-      expect(sent).toEqual(
+      expect(kafka.callsOf('listOffsets')).toEqual(
         [-2, -1].map((timestamp) => ({
           isolationLevel: 0,
           topics: [{ topic: 't', partitions: [{ partition: 2, timestamp }] }],
@@ -58,10 +56,10 @@ export default {
       );
     },
 
-    'the direct reader never lets a Kafka broker create a missing topic'() {
-      const consumer = vi.fn();
-      clusterOf({ consumer } as never);
-      expect(consumer.mock.calls).toMatchObject([[{ allowAutoTopicCreation: false }]]);
+    async 'a metadata request never lets a Kafka broker create a missing topic'() {
+      const { factory } = internalsOf(new kafkajs.Kafka({ brokers: ['127.0.0.1:9092'] }));
+      const options = { connectionPool: await factory.connectionPoolBuilder.build(), logger: factory.rootLogger };
+      expect(factory.brokerPool.createBroker(options)).toMatchObject({ allowAutoTopicCreation: false });
     },
   },
 

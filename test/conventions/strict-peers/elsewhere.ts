@@ -64,7 +64,8 @@ export default {
       'returns the same responses as etcd': 'services/coordination/etcd-server/twin.system.test.ts',
     },
     'stream/kafka': {
-      "disables the client's auto-commit and automatic restarts": 'services/stream/kafka/engine.test.ts',
+      'joins with `ttlMs` as its session timeout, and adds `drainMs` for a rebalance':
+        'services/stream/kafka/engine.test.ts',
     },
     'stream/nats': {
       'the NATS engine escapes %j in record ids, keys and headers': 'services/stream/nats/format.test.ts',

@@ -61,7 +61,10 @@ export default {
         'services/jobs/adding.test.ts',
       '`health` finds the longest starved job beyond the first page': 'services/jobs/job-control.test.ts',
     },
-    'stream/kafka': { 'a rejected request with %i append(s) has outcome %s': 'services/stream/kafka/writer.test.ts' },
+    'stream/kafka': {
+      'an append that one leader stores and another denies has the outcome `unknown`':
+        'services/stream/kafka/writer.test.ts',
+    },
     'stream/nats': {
       'never stores a record ahead of a failed earlier record of the same key': 'services/stream/nats/engine.test.ts',
     },

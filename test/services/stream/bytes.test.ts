@@ -7,6 +7,7 @@ import { plainDraft, plainRecord } from '../../../src/services/stream/nats/forma
 import { toMap } from '../../../src/services/stream/nats/server.ts';
 import { JSON_FORMAT, toNewRecord } from '../../../src/services/stream/record.ts';
 import { test as onKafka } from './kafka/engine-fixtures.ts';
+import { protocolError } from './kafka/fake-kafka.ts';
 import { dataIn, World } from './world.ts';
 
 const format = 'bytes';
@@ -150,20 +151,16 @@ describe('binary records on Kafka', () => {
       for (const { key } of messages) expect((murmur2(key!) & 0x7fff_ffff) % 7).toBe(partition);
   });
 
-  const policy = (configValue: string) => async () => ({ resources: [{ configEntries: [{ configValue }] }] });
-  const denied = () => Promise.reject(Object.assign(new Error('no'), { type: 'TOPIC_AUTHORIZATION_FAILED' }));
-
-  for (const [how, describeConfigs, keyed] of [
-    ['is not compacted', policy('delete'), 'null'],
-    ['is compacted', policy('compact,delete'), undefined],
-    ['may not be described', denied, 'null'],
-    ['has a client that cannot ask', undefined, 'null'],
+  for (const [how, policy, keyed] of [
+    ['is not compacted', 'delete', 'null'],
+    ['is compacted', 'compact,delete', undefined],
+    ['may not be described', null, 'null'],
   ] as const)
     onKafka(
       `writes JSON null as a tombstone only if compaction is confirmed (topic ${how})`,
       async ({ streams, kafka, warnings }) => {
-        const admin = kafka.admin.bind(kafka);
-        kafka.admin = () => Object.assign(admin(), describeConfigs && { describeConfigs });
+        if (policy !== null) kafka.cleanupPolicy = policy;
+        else kafka.instead.set('describeConfigs', () => Promise.reject(protocolError('TOPIC_AUTHORIZATION_FAILED')));
         const stream = streams.stream('s', { partitions: 1 });
         for (const key of ['a', null, 'b']) await stream.append({ key, data: null });
         expect(kafka.partitionsOf('s')[0]!.messages.map(({ value }) => value?.toString())).toEqual([
@@ -171,16 +168,15 @@ describe('binary records on Kafka', () => {
           'null',
           keyed,
         ]);
-        expect(warnings.join().includes('DescribeConfigs')).toBe(describeConfigs === denied);
+        expect(warnings.join().includes('DescribeConfigs')).toBe(policy === null);
       },
     );
 
   onKafka(
     'without DescribeConfigs, writes null as JSON until a tombstone has been read',
     async ({ streams, kafka, warnings }) => {
-      const admin = kafka.admin.bind(kafka);
       const missing = Object.assign(new Error('too old'), { name: 'KafkaJSServerDoesNotSupportApiKey' });
-      kafka.admin = () => Object.assign(admin(), { describeConfigs: () => Promise.reject(missing) });
+      kafka.instead.set('describeConfigs', () => Promise.reject(missing));
       const stream = streams.stream('s', { partitions: 1 });
       const source = streams.stream('source', { format, partitions: 1 });
       for (const data of [bytes('null'), null]) {

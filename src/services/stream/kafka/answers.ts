@@ -1,7 +1,7 @@
 import type { QuorateError } from '../../../base/core/errors.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type NewRecord } from '../engine.ts';
-import type { OutgoingMessage } from './cluster.ts';
+import type { OutgoingMessage } from './messages.ts';
 import { findKafkaError, RECORD_REFUSED } from './errors.ts';
 
 /** One attempt to write appends to a topic. */

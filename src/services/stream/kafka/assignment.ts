@@ -1,6 +1,6 @@
 /**
- * Kafka's consumer protocol, as the default assigner of kafkajs speaks it. Members that use a kafkajs consumer share a
- * group with members that send these bytes themselves, so neither the name nor the format may change.
+ * Kafka's consumer protocol, as the default assigner of kafkajs speaks it. All members of a group must offer the same
+ * protocol, so a change of its name or format would stop a rolling upgrade.
  */
 import { toKafkaValue } from './record.ts';
 

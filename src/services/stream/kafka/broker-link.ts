@@ -5,8 +5,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { unlessAborted, withTimeout } from '../../../base/waiting/index.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
-import type { KafkaClient } from './client.ts';
-import { clusterOf, isWrapped } from './cluster.ts';
 import type { FetchedOffsets, OffsetCommit } from './commits.ts';
 
 export interface Address {
@@ -17,6 +15,19 @@ export interface Address {
 interface Member {
   readonly groupId: string;
   readonly memberId: string;
+}
+
+/** The part of kafkajs's `RequestQueue` that sets timers. */
+export interface RequestQueue {
+  /** The requests that wait until the broker no longer throttles the client. */
+  readonly pending: readonly unknown[];
+  readonly inflight: ReadonlyMap<number, unknown>;
+  scheduleCheckPendingRequests(): void;
+  scheduleRequestTimeoutCheck(): void;
+  sendSocketRequest(request: unknown): void;
+  on(event: 'requestQueueEmpty', listener: () => void): unknown;
+  /** Only cancels the timers. */
+  destroy(): void;
 }
 
 /** The part of kafkajs's `Connection` that ends it. */
@@ -61,16 +72,10 @@ export interface GroupBroker {
 export interface BrokerFactory {
   readonly rootLogger: unknown;
   /** Without an address, each call takes the next of the client's `brokers`. */
-  readonly connectionPoolBuilder: { build(address?: Address): Promise<unknown> };
+  readonly connectionPoolBuilder: {
+    build(address?: Address): Promise<{ readonly pool: readonly { readonly requestQueue: RequestQueue }[] }>;
+  };
   readonly brokerPool: { createBroker(options: { connectionPool: unknown; logger: unknown }): GroupBroker };
-}
-
-/** `null` if the client gives no such access, or wraps the method whose work the brokers would take over. */
-export function brokerFactoryOf(kafka: KafkaClient, replaced: 'admin' | 'consumer'): BrokerFactory | null {
-  if (isWrapped(kafka, replaced)) return null;
-  const cluster = clusterOf(kafka) as Partial<BrokerFactory> | null;
-  const isFactory = cluster?.connectionPoolBuilder !== undefined && cluster.brokerPool?.createBroker !== undefined;
-  return isFactory ? (cluster as BrokerFactory) : null;
 }
 
 /** One connection to a broker, which answers its requests in order. */

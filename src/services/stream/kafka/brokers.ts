@@ -8,7 +8,7 @@ import { after, waitAtMost } from '../../../base/waiting/index.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import { BrokerLink, type Address, type BrokerFactory } from './broker-link.ts';
-import type { Broker, Cluster, Metadata, ProducingBroker } from './cluster.ts';
+import type { Broker, Metadata, ProducingBroker } from './messages.ts';
 import { findKafkaError, NO_TOPIC } from './errors.ts';
 
 /** How long one broker has to answer a metadata request before the others are asked too. */
@@ -26,12 +26,12 @@ const MAX_REQUEST_MS = 320_000;
 /** A broker answers one request of a connection at a time, so each kind of request has its own connection. */
 type Lane = 'metadata' | 'offsets' | 'fetch' | 'produce' | 'resend';
 
-type AnyBroker = Broker & ProducingBroker & { metadata(topics: string[]): Promise<Required<Metadata>> };
+type AnyBroker = Broker & ProducingBroker & { metadata(topics: string[]): Promise<Metadata> };
 
 /** Stands for the next of the client's `brokers`. */
 const SEED = 'seed';
 
-export class Brokers implements Cluster {
+export class Brokers {
   readonly #factory: BrokerFactory;
   readonly #clock: Clock;
   /** The live brokers by id, as of the last metadata. */
@@ -46,10 +46,7 @@ export class Brokers implements Cluster {
     this.#clock = clock;
   }
 
-  /** Each connection opens with its first request. */
-  async connect(): Promise<void> {}
-
-  async disconnect(): Promise<void> {
+  close(): void {
     this.#isClosed = true;
     for (const nodeId of this.#links.keys()) this.#drop(nodeId);
   }
@@ -58,21 +55,13 @@ export class Brokers implements Cluster {
     return [...this.#addresses.keys()];
   }
 
-  async findBroker({ nodeId }: { nodeId: string }): Promise<Broker> {
-    return {
-      fetch: (request) => this.call(nodeId, 'fetch', request.topics[0]!.topic, (broker) => broker.fetch(request)),
-      listOffsets: (request) =>
-        this.call(nodeId, 'offsets', request.topics[0]!.topic, (broker) => broker.listOffsets(request)),
-    };
-  }
-
   /**
    * Describes one topic. Brokers learn of a new topic at different times, so it counts as missing only if none knows it.
    *
    * @param except - a broker whose answer is not wanted, unless it is the only one
    * @throws the error of kafkajs
    */
-  async metadata({ topics: [topic], except }: { topics: string[]; except?: string }): Promise<Metadata> {
+  async metadata(topic: string, except?: string): Promise<Metadata> {
     const others = this.getNodeIds().filter((nodeId) => nodeId !== except);
     const firstId = others[this.#turn++ % others.length] ?? SEED;
     const first = this.#askAbout(topic, firstId);
@@ -115,7 +104,7 @@ export class Brokers implements Cluster {
       cancel = after(this.#clock, WATCH_MS, watch);
       if (this.#clock.now() - this.#watchedAt < WATCH_MS) return;
       this.#watchedAt = this.#clock.now();
-      this.metadata({ topics: [topic], except: nodeId }).catch(() => null);
+      this.metadata(topic, nodeId).catch(() => null);
     };
     let cancel = after(this.#clock, WATCH_MS, watch);
     return this.#send(nodeId, lane, request).finally(() => cancel());

@@ -2,9 +2,10 @@
  * Reads and encodes a consumer group's Kafka offset commits. Quorate's own per-partition state is stored as JSON in
  * each commit's metadata.
  */
+import { unavailableError } from '../../../io/client/errors.ts';
 import type { Assignment, StreamInfo } from '../engine.ts';
 import type { KafkaAdmin } from './client.ts';
-import { entryOf, type Topics } from './topics.ts';
+import type { Topics } from './topics.ts';
 
 /**
  * The maximum length of the serialized `starts`. A broker accepts 4,096 characters of commit metadata by default, and
@@ -61,23 +62,17 @@ export async function readCommits(
   group: string,
   signal?: AbortSignal,
 ): Promise<readonly KafkaCommit[]> {
-  return parseCommits(stream, await fetchOffsets(topics, stream, topics.groupIds.idOf(stream, group), signal));
-}
-
-/** Fetches a group's offsets through the admin client. */
-export function fetchOffsets(
-  topics: Topics,
-  stream: StreamInfo,
-  groupId: string,
-  signal?: AbortSignal,
-): Promise<FetchedOffsets> {
-  return topics.callAdmin(stream, signal, (admin) => admin.fetchOffsets({ groupId, topics: [stream.name] }));
+  const request = { groupId: topics.groupIds.idOf(stream, group), topics: [stream.name] };
+  return parseCommits(stream, await topics.callAdmin(stream, signal, (admin) => admin.fetchOffsets(request)));
 }
 
 /** Returns a group's commits, indexed by partition. */
 export function parseCommits(stream: StreamInfo, [topic]: FetchedOffsets): readonly KafkaCommit[] {
   const commits = Array.from({ length: stream.partitions }, (_, partition) => {
-    const { offset, metadata } = entryOf(topic?.partitions ?? [], partition);
+    // The admin client returns only the partitions in its metadata, which may briefly be incomplete.
+    const entry = topic?.partitions.find((candidate) => candidate.partition === partition);
+    if (entry === undefined) throw unavailableError('Kafka', `its answer lacks partition ${partition}`);
+    const { offset, metadata } = entry;
     return { ...fromMetadata(metadata), offset: Number(offset) < 0 ? null : Number(offset) };
   });
   if (commits.every(({ offset }) => offset !== null))

@@ -20,10 +20,10 @@ export async function connectClient<Client extends KafkaConnection>(client: Clie
  * Disconnects a client once its pending work has settled, since that work would reconnect it. During an outage, this
  * resolves after a timeout and the disconnect continues in the background.
  */
-export async function disconnectAfter(
+async function disconnectAfter(
   clock: Clock,
   work: Iterable<Promise<unknown>>,
-  client: Promise<KafkaConnection> | KafkaConnection,
+  client: Promise<KafkaConnection>,
 ): Promise<void> {
   const disconnected = Promise.allSettled(work).then(async () => (await client).disconnect());
   await waitAtMost({ clock, timeoutMs: ATTEMPT_MS }, Promise.allSettled([disconnected]));
@@ -34,11 +34,7 @@ interface ActiveClient<Client> {
   readonly calls: Set<Promise<unknown>>;
 }
 
-/**
- * An admin client or a producer that is replaced after each failure. Otherwise a kafkajs admin would keep contacting a
- * former leader, and a producer would reuse the failed request's sequence numbers, so the broker might drop new records
- * as duplicates.
- */
+/** An admin client that is replaced after each failure. Otherwise kafkajs would keep contacting a former leader. */
 export class Connection<Client extends KafkaConnection> {
   readonly #clock: Clock;
   readonly #connect: () => Promise<Client>;

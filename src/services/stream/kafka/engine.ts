@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
 import { checkClock } from '../../../base/core/system.ts';
 import { after } from '../../../base/waiting/index.ts';
@@ -9,7 +9,8 @@ import * as Engine from '../engine.ts';
 import { trimmed } from '../errors.ts';
 import { Streams, type StreamsOptions } from '../streams.ts';
 import type { KafkaClient } from './client.ts';
-import { createReader, type PartitionReader } from './direct-reader.ts';
+import { internalsOf } from './client-internals.ts';
+import { PartitionReader } from './reader.ts';
 import { GroupIds } from './group-ids.ts';
 import { KafkaGroups } from './groups.ts';
 import { partitionOf } from './record.ts';
@@ -18,7 +19,7 @@ import { Writer } from './writer.ts';
 
 /** Options of {@link kafkaStreams}. */
 export interface KafkaStreamsOptions extends StreamsOptions {
-  /** Your client, with its brokers, TLS and credentials: `new Kafka({ brokers })` of kafkajs. */
+  /** Your client, with its brokers, TLS and credentials: `new Kafka({ brokers })` of kafkajs 2.2.4. */
   readonly kafka: KafkaClient;
   /**
    * The ids of existing consumer groups whose offsets you keep, by `STREAM.GROUP`:
@@ -28,8 +29,8 @@ export interface KafkaStreamsOptions extends StreamsOptions {
    */
   readonly groupIds?: Readonly<Record<string, string>>;
   /**
-   * Compresses each appended batch. kafkajs includes gzip. Add any other codec to its `CompressionCodecs`, in readers
-   * too.
+   * Compresses each appended batch. Writers and readers need the package `snappy` for `'snappy'`, and `lz4-napi` for
+   * `'lz4'`.
    *
    * @defaultValue `'none'`
    */
@@ -42,9 +43,13 @@ export interface KafkaStreamsOptions extends StreamsOptions {
  *
  * Streams on Kafka cannot be versioned and do not deduplicate by id. Set retention with Kafka's own tools.
  *
- * A wrapper around `consumer` should pass on `partitionAssigners`, through which quorate reaches the brokers. Otherwise
- * the client counts as wholly wrapped, and each reader joins a group `STREAM.reader:RANDOM`. Such a reader polls ten
- * times a second, needs the leaders of all partitions, and relies on the client to leave out aborted records.
+ * quorate sends its requests to the brokers itself, and starts no producer or consumer of kafkajs. So a tracing library
+ * that patches `Kafka.prototype` sees no records. A client that overrides `admin`, `producer` or `consumer`, or renames
+ * groups, is refused.
+ *
+ * quorate adds the codecs for snappy, lz4 and zstd to the `CompressionCodecs` of kafkajs, unless the
+ * program has added its own. With these codecs, a batch that expands to more than 128 MiB gives `too-large`, and a
+ * damaged one gives `invalid-input`.
  *
  * A consumer whose partitions all keep failing outside the handler leaves the group for one to eight minutes, provided
  * that the group has consumers in other processes.
@@ -69,23 +74,15 @@ export interface KafkaStreamsOptions extends StreamsOptions {
  * - Without a value, the data is `null`.
  * - A binary or very long key is `base64:...`, or `hash:...` where that would have more than 255 bytes.
  * - A repeated header has its last value.
- * - A compression other than gzip gives `not-supported`, until you add the codec to `CompressionCodecs`.
  *
  * @throws InvalidOptionError
  */
 export function kafkaStreams(options: KafkaStreamsOptions): Streams {
-  const { kafka } = checkOptionKeys(
-    'kafkaStreams',
-    checkOptions('options', options),
-    `kafka groupIds compression ${LINK_KEYS}`,
-  );
-  const { admin, producer, consumer } = Object(kafka) as Readonly<Record<string, unknown>>;
-  if (![admin, producer, consumer].every((method) => typeof method === 'function'))
-    throw new InvalidOptionError('kafka', kafka, 'a client such as new Kafka({ brokers }) of kafkajs');
+  checkOptionKeys('kafkaStreams', checkOptions('options', options), `kafka groupIds compression ${LINK_KEYS}`);
   return new Streams(new KafkaStreamEngine(options), pickOptions(options, LINK_KEYS));
 }
 
-/** How long an idle reader stays open, in milliseconds. */
+/** How long an idle reader keeps its buffered records, in milliseconds. */
 const IDLE_MS = 60_000;
 
 type EngineResult<Name extends 'open' | 'list' | 'append' | 'read' | 'bounds'> = ReturnType<Engine.StreamEngine[Name]>;
@@ -107,15 +104,16 @@ class KafkaStreamEngine implements Engine.StreamEngine {
   readonly #clock: Clock;
   readonly #topics: Topics;
   readonly #writer: Writer;
-  /** The open readers by `keyOf`, each with a function that cancels its idle timer. */
+  /** The readers by `keyOf`, each with a function that cancels its idle timer. */
   readonly #readers = new Map<string, { readonly reader: PartitionReader; readonly cancelIdleTimer: Cancel }>();
   #closing: Promise<void> | undefined;
 
   constructor(options: KafkaStreamsOptions) {
     const clock = (this.#clock = checkClock(options.clock));
-    this.#topics = new Topics(options.kafka, clock, new GroupIds(options.groupIds), options);
-    this.#writer = new Writer(this.#topics, options);
-    this.groups = new KafkaGroups(this.#topics, { ...BACK_OFF, clock, random: options.random });
+    this.#topics = new Topics(internalsOf(options.kafka), clock, new GroupIds(options.groupIds), options);
+    const retryOptions = { ...BACK_OFF, clock, random: options.random };
+    this.#writer = new Writer(this.#topics, retryOptions, options.compression);
+    this.groups = new KafkaGroups(this.#topics, retryOptions);
   }
 
   open(definition: Engine.StreamDefinition, options?: CallOptions): EngineResult<'open'> {
@@ -131,7 +129,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
   }
 
   separatesPartitions(): boolean {
-    return this.#writer.separatesPartitions;
+    return true;
   }
 
   append(stream: Engine.StreamInfo, appends: readonly Engine.Append[], options?: CallOptions): EngineResult<'append'> {
@@ -175,7 +173,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
   }
 
   async delete(stream: Engine.StreamInfo, options?: CallOptions): Promise<void> {
-    await this.#closeReader(keyOf(stream));
+    this.#dropReader(keyOf(stream));
     await this.#topics.delete(stream, options?.signal);
     this.#writer.forget(stream.name);
   }
@@ -190,24 +188,23 @@ class KafkaStreamEngine implements Engine.StreamEngine {
   }
 
   async #close(): Promise<void> {
-    await Promise.all([this.groups.close(), ...[...this.#readers.keys()].map((key) => this.#closeReader(key))]);
-    await Promise.all([this.#writer.close(), this.#topics.close()]);
+    for (const key of this.#readers.keys()) this.#dropReader(key);
+    await this.groups.close();
+    await this.#topics.close();
   }
 
   #getReader(stream: Engine.StreamInfo): PartitionReader {
     if (this.#closing !== undefined) throw new ClosedError('the engine');
     const key = keyOf(stream);
-    const { reader = createReader(this.#topics, stream), cancelIdleTimer } = this.#readers.get(key) ?? {};
+    const { reader = new PartitionReader(this.#topics, stream), cancelIdleTimer } = this.#readers.get(key) ?? {};
     cancelIdleTimer?.();
-    this.#readers.set(key, { reader, cancelIdleTimer: after(this.#clock, IDLE_MS, () => void this.#closeReader(key)) });
+    this.#readers.set(key, { reader, cancelIdleTimer: after(this.#clock, IDLE_MS, () => this.#dropReader(key)) });
     return reader;
   }
 
-  async #closeReader(key: string): Promise<void> {
-    const { reader, cancelIdleTimer } = this.#readers.get(key) ?? {};
+  #dropReader(key: string): void {
+    this.#readers.get(key)?.cancelIdleTimer();
     this.#readers.delete(key);
-    cancelIdleTimer?.();
-    await reader?.close?.();
   }
 }
 

@@ -25,7 +25,7 @@ const PERMANENT_ERRORS: readonly (readonly [RegExp, ErrorCode, string])[] = [
   [/^INVALID_SESSION_TIMEOUT/, 'not-supported', 'set ttlMs within the session timeouts that the broker allows'],
   [/^INCONSISTENT_GROUP_PROTOCOL/, 'conflict', 'consumers of another library are in the group; use another name'],
   [/^INVALID_RECORD/, 'invalid-input', 'a compacted topic needs a key in each record'],
-  [/^KafkaJSNotImplemented/, 'not-supported', 'give the client the codec that the records are compressed with'],
+  [/^KafkaJSNotImplemented/, 'not-supported', 'the client is from a second copy of kafkajs; run npm dedupe'],
   [
     /DoesNotSupportApiKey|^UNSUPPORTED_VERSION|_DISABLED$|^POLICY_|^INVALID_(TOPIC|CONFIG|REPLICATION|PARTITIONS)/,
     'not-supported',

@@ -1,8 +1,9 @@
 import type { Clock } from '../../../base/core/clock.ts';
+import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { exponentialMs, unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
 import { MAX_PAGE_BYTES } from '../engine.ts';
-import type { Broker, FetchedPartition } from './cluster.ts';
-import { findKafkaError } from './errors.ts';
+import type { Broker, FetchedPartition } from './messages.ts';
+import { findKafkaError, fromKafka } from './errors.ts';
 
 /**
  * The initial long-poll timeout of a fetch. It is short, because a new read must wait until the pending fetch returns.
@@ -14,7 +15,7 @@ const MAX_WAIT_MS = 500;
 const READ_COMMITTED = 1;
 
 /** Errors that a single partition can cause. kafkajs fails the whole request, and does not identify the partition. */
-const PARTITION_ERRORS = /^[A-Z_]+$|^KafkaJS(NotImplemented|UnsupportedMagicByte)|^(Range)?Error$/;
+const PARTITION_ERRORS = /^[A-Z_]+$|^KafkaJSUnsupportedMagicByte|^(Range)?Error$/;
 
 interface PendingRead {
   readonly topic: string;
@@ -104,7 +105,9 @@ export class Fetcher {
           else if (isBehind && !isProbe) await this.#request([own], MAX_WAIT_MS);
         }
     } catch (error) {
-      if (byPartition.length > 1 && findKafkaError(error, PARTITION_ERRORS) !== undefined) {
+      // A batch that cannot be decompressed gives a permanent error.
+      const mayBeLocal = findKafkaError(error, PARTITION_ERRORS) !== undefined || !isTemporary(fromKafka(error));
+      if (byPartition.length > 1 && mayBeLocal) {
         const half = byPartition.length >> 1;
         await this.#request(byPartition.slice(0, half), 0);
         await this.#request(byPartition.slice(half), 0);

@@ -2,17 +2,18 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { ClosedError } from '../../../base/core/errors.ts';
 import type { Report } from '../../../base/core/report.ts';
-import { retryTemporary, waitAtMost, WakeablePause } from '../../../base/waiting/index.ts';
+import { retryTemporary, waitAtMost, WakeablePause, type RetryOptions } from '../../../base/waiting/index.ts';
 import { throttleReports } from '../../../io/client/errors.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
+import type { GroupMember, StreamInfo } from '../engine.ts';
 import { streamDeleted } from '../errors.ts';
 import { assign, decodeAssignment, protocolOf } from './assignment.ts';
-import type { BrokerFactory, GroupBroker } from './broker-link.ts';
+import type { GroupBroker } from './broker-link.ts';
 import { CommitQueue } from './commit-queue.ts';
 import type { FetchedOffsets, OffsetCommit } from './commits.ts';
 import { Coordinator } from './coordinator.ts';
 import { findKafkaError, fromKafka, ignoreKafkaError } from './errors.ts';
-import { heartbeatMsOf, type GroupSession, type SessionContext } from './group-session.ts';
+import type { Topics } from './topics.ts';
 
 /** The longest timeout that Kafka's protocol can express, in milliseconds. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
@@ -22,6 +23,24 @@ const MAX_JOIN_MS = 300_000;
 
 const REBALANCING = /^REBALANCE_IN_PROGRESS/;
 const EXPELLED = /^(UNKNOWN_MEMBER_ID|ILLEGAL_GENERATION)/;
+
+/** The group that a session joins, and the member that it informs. */
+interface SessionContext {
+  readonly topics: Topics;
+  readonly stream: StreamInfo;
+  readonly groupId: string;
+  readonly member: Pick<GroupMember, 'ttlMs' | 'drainMs' | 'report'>;
+  readonly retryOptions: RetryOptions;
+  /** Called with the member's id as soon as Kafka has given it one. */
+  readonly onIdentified: (memberId: string) => void;
+  /** Starts the work of a new generation. @param validUntil - the earliest time at which Kafka may expel the member */
+  readonly onAssigned: (partitions: readonly number[], validUntil: number) => void;
+  readonly onConfirmed: (validUntil: number) => void;
+  /** Asks the work on all partitions to end. Resolves when it has ended and is committed, or after `drainMs`. */
+  readonly drain: () => Promise<void>;
+  /** Aborts the work on all partitions, since other members may have them. */
+  readonly onExpelled: (reason: string) => void;
+}
 
 /** The time from one rebalance to the next. */
 interface Generation {
@@ -37,9 +56,10 @@ interface Generation {
 
 /**
  * Keeps a member in its group: join, work, drain, commit, rejoin. Kafka moves no partition until every member has
- * rejoined, so a member that drains first hands over its partitions without a running handler.
+ * rejoined, so a member that drains first hands over its partitions without a running handler. It begins to join
+ * when it is created.
  */
-export class GroupLoop implements GroupSession {
+export class GroupLoop {
   readonly #context: SessionContext;
   readonly #clock: Clock;
   readonly #coordinator: Coordinator;
@@ -51,16 +71,17 @@ export class GroupLoop implements GroupSession {
   #generation: Generation | undefined;
   #joining: Promise<unknown> = Promise.resolve();
 
-  constructor(context: SessionContext, factory: BrokerFactory) {
+  constructor(context: SessionContext) {
     const { ttlMs, drainMs, report } = context.member;
     this.#context = context;
     this.#clock = context.retryOptions.clock;
-    this.#coordinator = new Coordinator(factory, this.#clock, context.groupId);
+    this.#coordinator = new Coordinator(context.topics.factory, this.#clock, context.groupId);
     this.#rebalanceMs = Math.min(Math.ceil(ttlMs + drainMs), MAX_TIMEOUT_MS);
     this.#reportOutage = throttleReports(this.#clock, report);
     this.#run().catch((error: unknown) => this.fail(error));
   }
 
+  /** A signal that aborts when the session ends, with the cause as its reason. */
   get signal(): AbortSignal {
     return this.#ended.signal;
   }
@@ -69,6 +90,7 @@ export class GroupLoop implements GroupSession {
     this.#ended.abort(fromKafka(error));
   }
 
+  /** Commits under the generation that is current at the call. */
   commit(commit: OffsetCommit): Promise<void> {
     return this.#generation!.commits.add(commit);
   }
@@ -86,6 +108,7 @@ export class GroupLoop implements GroupSession {
     return groups.flatMap(({ members }) => members.map(({ memberId }) => memberId));
   }
 
+  /** Leaves the group. */
   async close(): Promise<void> {
     this.fail(new ClosedError('the consumer'));
     // If the request fails, Kafka removes the member after `ttlMs`.
@@ -95,6 +118,7 @@ export class GroupLoop implements GroupSession {
 
   async #run(): Promise<never> {
     const retryOptions = { ...this.#context.retryOptions, signal: this.signal };
+    const heartbeatMs = Math.floor(Math.min(this.#context.member.ttlMs / 6, 1000));
     for (;;) {
       const generation = await retryTemporary(
         retryOptions,
@@ -102,7 +126,7 @@ export class GroupLoop implements GroupSession {
         (error) => (this.#handleFailure(error), true),
       );
       while (generation.state !== 'ended') {
-        await generation.pause.wait(heartbeatMsOf(this.#context.member.ttlMs), this.signal);
+        await generation.pause.wait(heartbeatMs, this.signal);
         this.signal.throwIfAborted();
         await this.#heartbeat(generation);
       }

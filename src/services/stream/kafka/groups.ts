@@ -11,8 +11,10 @@ import { findKafkaError, ignoreKafkaError } from './errors.ts';
 import type { GroupIds } from './group-ids.ts';
 import { readCommits } from './commits.ts';
 import { KafkaMembership } from './membership.ts';
-import { MIN_TTL_MS } from './session.ts';
 import type { Topics } from './topics.ts';
+
+/** The shortest session timeout that a broker allows by default, in milliseconds. */
+const MIN_TTL_MS = 6000;
 
 /** How often a seek checks whether a rebalance has finished, in milliseconds. */
 const POLL_MS = 20;
@@ -46,7 +48,6 @@ export class KafkaGroups implements GroupEngine {
     const membership = this.#createMembership(stream, group, member, () => local.isPaused);
     this.#localGroups.set(id, local);
     local.members.add(membership);
-    membership.reader.start?.(); // so that the member and its reader wait for their first rebalance in parallel
     const close = async (): Promise<void> => {
       await this.#leave(membership);
       if (local.members.delete(membership) && local.members.size === 0) this.#localGroups.delete(id);

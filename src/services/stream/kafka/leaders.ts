@@ -1,11 +1,11 @@
 import { evictOldest } from '../../../base/collections/evict.ts';
 import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError } from '../../../base/core/errors.ts';
 import { KeyedMutex, unlessAborted } from '../../../base/waiting/index.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
 import { MAX_PARTITIONS, MAX_STREAMS } from '../engine.ts';
-import type { Cluster, FetchedPartition } from './cluster.ts';
-import { disconnectAfter } from './connection.ts';
+import type { Brokers } from './brokers.ts';
+import type { Broker, FetchedPartition, Metadata } from './messages.ts';
+import { addCodecs } from './codecs.ts';
 import { fromKafka, ignoreKafkaError } from './errors.ts';
 import { Fetcher } from './fetcher.ts';
 
@@ -25,14 +25,14 @@ const CONFIRMED_MS = 2000;
  * partitions have no leader. All readers share its connections.
  */
 export class Leaders {
-  readonly #cluster: Cluster;
+  readonly #brokers: Brokers;
   readonly #clock: Clock;
   /** The id of the leader, by topic and partition. */
   readonly #leaderIds = new Map<string, string>();
   /** When each leader was last known to be both alive and in office, by topic, partition and leader. */
   readonly #confirmedAt = new Map<string, number>();
   /** The in-flight metadata requests, by topic. */
-  readonly #lookups = new Map<string, ReturnType<Cluster['metadata']>>();
+  readonly #lookups = new Map<string, Promise<Metadata>>();
   /** The fetchers by broker id. */
   readonly #fetchers = new Map<string, Fetcher>();
   /**
@@ -40,11 +40,9 @@ export class Leaders {
    * concurrent request.
    */
   readonly #queues = new KeyedMutex<string>('requests to a broker');
-  readonly #calls = new Set<Promise<unknown>>();
-  #isClosed = false;
 
-  constructor(cluster: Cluster, clock: Clock) {
-    this.#cluster = cluster;
+  constructor(brokers: Brokers, clock: Clock) {
+    this.#brokers = brokers;
     this.#clock = clock;
   }
 
@@ -87,11 +85,6 @@ export class Leaders {
     );
   }
 
-  close(): Promise<void> {
-    this.#isClosed = true;
-    return disconnectAfter(this.#clock, this.#calls, this.#cluster);
-  }
-
   /** Runs a request with the id of a partition's leader, which is looked up again after a failure. */
   async withLeader<Result>(
     topic: string,
@@ -123,7 +116,7 @@ export class Leaders {
     if (entry !== undefined && entry.leader >= 0) return `${entry.leader}`;
     const probe = (nodeId: string): Promise<string> =>
       this.#listOffsets(nodeId, topic, [partition], LATEST).then(() => nodeId);
-    return Promise.any(this.#cluster.getNodeIds().map(probe)).catch((cause: unknown) => {
+    return Promise.any(this.#brokers.getNodeIds().map(probe)).catch((cause: unknown) => {
       throw unavailableError('Kafka', `partition ${partition} of the topic ${topic} has no leader`, { cause });
     });
   }
@@ -141,42 +134,44 @@ export class Leaders {
   }
 
   /** `null` while a partition of the topic has no leader. */
-  #lookUp(topic: string, except?: string): ReturnType<Cluster['metadata']> {
+  #lookUp(topic: string, except?: string): Promise<Metadata | null> {
     const key = `${topic} ${except}`;
-    const request = { topics: [topic], ...(except !== undefined && { except }) };
     const lookup =
       this.#lookups.get(key) ??
-      this.#call('metadata', () => this.#cluster.metadata(request)).finally(() => this.#lookups.delete(key));
+      this.#queues
+        .run('metadata', undefined, () => this.#brokers.metadata(topic, except))
+        .finally(() => this.#lookups.delete(key));
     this.#lookups.set(key, lookup);
     return ignoreKafkaError(/_NOT_AVAILABLE$/, lookup);
   }
 
-  #listOffsets(nodeId: string, topic: string, led: readonly number[], timestamp: number): Promise<Map<number, number>> {
-    return this.#call(`offsets ${nodeId}`, async () => {
-      const broker = await this.#cluster.findBroker({ nodeId });
-      const topics = [{ topic, partitions: led.map((partition) => ({ partition, timestamp })) }];
-      const { responses } = await broker.listOffsets({ isolationLevel: 0, topics }); // same level as the admin client
-      return new Map(responses[0]!.partitions.map(({ partition = led[0]!, offset }) => [partition, Number(offset)]));
-    });
+  async #listOffsets(
+    nodeId: string,
+    topic: string,
+    led: readonly number[],
+    timestamp: number,
+  ): Promise<Map<number, number>> {
+    const topics = [{ topic, partitions: led.map((partition) => ({ partition, timestamp })) }];
+    const request = { isolationLevel: 0, topics }; // same level as the admin client
+    const { responses } = await this.#call(nodeId, 'offsets', topic, (broker) => broker.listOffsets(request));
+    return new Map(responses[0]!.partitions.map(({ partition, offset }) => [partition, Number(offset)]));
   }
 
   #getFetcher(nodeId: string): Fetcher {
-    const fetcher =
-      this.#fetchers.get(nodeId) ??
-      new Fetcher(this.#clock, (request) =>
-        this.#call(`fetch ${nodeId}`, async () => (await this.#cluster.findBroker({ nodeId })).fetch(request)),
-      );
-    this.#fetchers.set(nodeId, fetcher);
-    return fetcher;
+    const send: Broker['fetch'] = async (request) => {
+      await addCodecs();
+      return this.#call(nodeId, 'fetch', request.topics[0]!.topic, (broker) => broker.fetch(request));
+    };
+    return this.#fetchers.getOrInsertComputed(nodeId, () => new Fetcher(this.#clock, send));
   }
 
-  /** Sends a request after the earlier requests in `queue`. `close` waits for it. */
-  #call<Result>(queue: string, request: () => Promise<Result>): Promise<Result> {
-    return this.#queues.run(queue, undefined, async () => {
-      if (this.#isClosed) throw new ClosedError('the engine');
-      const call = this.#cluster.connect().then(request);
-      this.#calls.add(call);
-      return call.finally(() => this.#calls.delete(call));
-    });
+  /** Sends a request after the earlier requests of its connection. */
+  #call<Result>(
+    nodeId: string,
+    lane: 'offsets' | 'fetch',
+    topic: string,
+    request: (broker: Broker) => Promise<Result>,
+  ): Promise<Result> {
+    return this.#queues.run(`${lane} ${nodeId}`, undefined, () => this.#brokers.call(nodeId, lane, topic, request));
   }
 }

@@ -5,13 +5,10 @@ import { ShardFailures } from '../../shards/failures.ts';
 import type { GroupMember, StreamInfo } from '../engine.ts';
 import { isLossOfRecords } from '../errors.ts';
 import { withoutCrashes } from '../groups/crash-detector.ts';
-import { brokerFactoryOf } from './broker-link.ts';
 import { parseCommits, toMetadata, type KafkaCommit } from './commits.ts';
-import { ConsumerGroupSession } from './consumer-group-session.ts';
-import { createReader, type PartitionReader } from './direct-reader.ts';
+import { PartitionReader } from './reader.ts';
 import { ignoreKafkaError, layoutChanged } from './errors.ts';
 import { GroupLoop } from './group-loop.ts';
-import type { GroupSession, SessionContext } from './group-session.ts';
 import { OwnedPartition, type PartitionOwner } from './owned-partition.ts';
 import type { Topics } from './topics.ts';
 
@@ -46,7 +43,7 @@ export class KafkaMembership implements PartitionOwner {
   readonly #leaseWakeUp: WakeablePause;
   readonly #failures: ShardFailures;
   readonly #sessionLoop: Promise<unknown>;
-  #session: GroupSession | undefined;
+  #session: GroupLoop | undefined;
   /** The id that the member had when its last session failed. */
   #formerMemberId: string | undefined;
   #assignedPartitions: readonly number[] = [];
@@ -58,7 +55,7 @@ export class KafkaMembership implements PartitionOwner {
     const { signal } = this.#closed;
     this.name = `the group ${context.group} of the stream ${context.stream.name}`;
     this.member = member;
-    this.reader = createReader(context.topics, context.stream);
+    this.reader = new PartitionReader(context.topics, context.stream);
     this.retryOptions = context.retryOptions;
     this.#context = context;
     this.#failures = new ShardFailures(context.retryOptions.clock);
@@ -126,7 +123,7 @@ export class KafkaMembership implements PartitionOwner {
   async #close(): Promise<void> {
     await this.#drain();
     this.#closed.abort(new ClosedError('the consumer'));
-    await Promise.all([this.#sessionLoop, this.reader.close?.()]);
+    await this.#sessionLoop;
   }
 
   /** Ends the work on all partitions, and gives up those on which it outlasts `drainMs`. */
@@ -142,7 +139,7 @@ export class KafkaMembership implements PartitionOwner {
    * Reads the commits. An owner that loses a partition to a rebalance or an outage cannot clear the crash that it has
    * counted in advance. If that owner is still in the group, it has not crashed, so the count is dropped here.
    */
-  async #readCommits(session: GroupSession): Promise<readonly KafkaCommit[]> {
+  async #readCommits(session: GroupLoop): Promise<readonly KafkaCommit[]> {
     const commits = parseCommits(this.#context.stream, await session.fetchOffsets());
     const alive = new Set([this.memberId, this.#formerMemberId ?? this.memberId]);
     const isInDoubt = ({ note, member }: KafkaCommit, partition: number): boolean =>
@@ -183,9 +180,9 @@ export class KafkaMembership implements PartitionOwner {
     throw sessionEnd.signal.reason;
   }
 
-  #startSession(): GroupSession {
+  #startSession(): GroupLoop {
     const { topics, stream, group, retryOptions } = this.#context;
-    const context: SessionContext = {
+    return new GroupLoop({
       ...{ topics, stream, retryOptions, member: this.member, groupId: topics.groupIds.idOf(stream, group) },
       onIdentified: (memberId) => (this.memberId = memberId),
       onAssigned: (partitions, validUntil) => this.#assign(partitions, validUntil),
@@ -195,9 +192,7 @@ export class KafkaMembership implements PartitionOwner {
         this.isRebalancing = true;
         return this.#drain();
       },
-    };
-    const factory = brokerFactoryOf(topics.kafka, 'consumer');
-    return factory === null ? new ConsumerGroupSession(context) : new GroupLoop(context, factory);
+    });
   }
 
   #assign(partitions: readonly number[], validUntil: number): void {

@@ -8,7 +8,7 @@ import { KeyedMutex, linkAbort, retryForever, retryTemporary, WakeablePause } fr
 import type { RetryOptions } from '../../../base/waiting/index.ts';
 import { unavailableError, throttleReports } from '../../../io/client/errors.ts';
 import type { Assignment, GroupMember } from '../engine.ts';
-import type { PartitionReader } from './direct-reader.ts';
+import type { PartitionReader } from './reader.ts';
 import { findKafkaError } from './errors.ts';
 import type { KafkaCommit } from './commits.ts';
 

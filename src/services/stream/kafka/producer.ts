@@ -4,14 +4,16 @@
  */
 import type { Clock } from '../../../base/core/clock.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { exponentialMs, KeyedMutex, soon } from '../../../base/waiting/index.ts';
+import { exponentialMs, KeyedMutex, retryTemporary, soon, type RetryOptions } from '../../../base/waiting/index.ts';
 import { unavailableError, UnconfirmedError } from '../../../io/client/errors.ts';
+import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import { MAX_PARTITIONS, MAX_STREAMS, type Append } from '../engine.ts';
 import { nextRequest, type Answers, type Delivery } from './answers.ts';
 import type { Brokers } from './brokers.ts';
-import type { OutgoingMessage } from './cluster.ts';
-import { findKafkaError, fromKafka, ignoreKafkaError, RECORD_REFUSED } from './errors.ts';
+import type { OutgoingMessage } from './messages.ts';
+import { findKafkaError, fromKafka, RECORD_REFUSED } from './errors.ts';
 import { LATEST, type Leaders } from './leaders.ts';
 
 /**
@@ -31,8 +33,8 @@ const MAX_TRACKED = MAX_STREAMS * MAX_PARTITIONS;
 /** The leader has not stored the batch, and no longer accepts this producer. */
 const PRODUCER_REFUSED = /^(OUT_OF_ORDER_SEQUENCE|UNKNOWN_PRODUCER_ID|INVALID_PRODUCER_)/;
 
-/** Errors that mean no producer id is available: the cluster is too old, or the user lacks `IdempotentWrite`. */
-const NO_PRODUCER_ID = /DoesNotSupportApiKey|^CLUSTER_AUTHORIZATION_FAILED/;
+/** A broker that has just started has no producer ids yet. kafkajs has the older names of these errors. */
+const BROKER_STARTING = /^GROUP_(LOAD_IN_PROGRESS|COORDINATOR_NOT_AVAILABLE)/;
 
 interface Identity {
   readonly producerId: string;
@@ -57,6 +59,7 @@ interface Batch {
 
 interface ProducerParts {
   readonly clock: Clock;
+  readonly retryOptions: RetryOptions;
   readonly brokers: Brokers;
   readonly leaders: Leaders;
   readonly answers: Answers;
@@ -65,8 +68,6 @@ interface ProducerParts {
 
 /** Sends one batch at a time for each partition. Batches that are ready together share a request to their leader. */
 export class Producer {
-  /** Whether the cluster has refused a producer id. */
-  isRefused = false;
   readonly #parts: ProducerParts;
   readonly #turns = new KeyedMutex<string>('appends to one partition');
   /** The batch of each partition that has no answer yet, and may be stored. */
@@ -77,28 +78,10 @@ export class Producer {
     { readonly batches: Batch[]; readonly offsets: PromiseWithResolvers<Map<number, number>> }
   >();
   #identity: Identity | undefined;
-  #identifying: Promise<void> | undefined;
+  #identifying: Promise<Identity> | undefined;
 
   constructor(parts: ProducerParts) {
     this.#parts = parts;
-  }
-
-  /** Gets a producer id unless there is one. Returns whether that is possible. */
-  async identify(topic: string, partition: number): Promise<boolean> {
-    const { brokers, leaders } = this.#parts;
-    const ask = async (nodeId: string): Promise<void> => {
-      const request = brokers.call(nodeId, 'offsets', topic, (one) =>
-        one.initProducerId({ transactionTimeout: 60_000 }),
-      );
-      const given = await ignoreKafkaError(NO_PRODUCER_ID, request);
-      if (given === null) this.isRefused = true;
-      else this.#identity = { producerId: given.producerId, producerEpoch: given.producerEpoch, sequences: new Map() };
-    };
-    if (this.#identity === undefined && !this.isRefused)
-      await leaders.withLeader(topic, partition, undefined, (nodeId) => {
-        return (this.#identifying ??= ask(nodeId).finally(() => (this.#identifying = undefined)));
-      });
-    return !this.isRefused;
   }
 
   /** Gets an answer for each append, or throws. */
@@ -131,7 +114,14 @@ export class Producer {
         this.#abandon(earlier);
         continue;
       }
-      const batch = earlier ?? (await this.#newBatch(delivery, nextRequest(rest).slice(0, maxAppends)));
+      let batch = earlier;
+      try {
+        batch ??= await this.#newBatch(delivery, nextRequest(rest).slice(0, maxAppends));
+      } catch (error) {
+        delivery.signal?.throwIfAborted();
+        if (isTemporary(error)) throw error;
+        return answers.refuse(rest, fromKafka(error)); // the call's other appends may be stored
+      }
       try {
         await this.#send(batch);
       } catch (error) {
@@ -154,11 +144,28 @@ export class Producer {
     }
   }
 
-  async #newBatch({ topic, toMessages }: Delivery, appends: readonly Append[]): Promise<Batch> {
+  /** Gets a producer id, without which a resend could store its records twice. */
+  #identify(topic: string, partition: number, signal: AbortSignal | undefined): Promise<Identity> {
+    const { brokers, leaders, clock, retryOptions } = this.#parts;
+    const ask = async (nodeId: string): Promise<Identity> => {
+      const { producerId, producerEpoch } = await brokers
+        .call(nodeId, 'offsets', topic, (one) => one.initProducerId({ transactionTimeout: 60_000 }))
+        .catch((error: unknown) => Promise.reject(explainMissingId(topic, error)));
+      return (this.#identity = { producerId, producerEpoch, sequences: new Map() });
+    };
+    const share = async (nodeId: string): Promise<Identity> =>
+      this.#identity ?? (this.#identifying ??= ask(nodeId).finally(() => (this.#identifying = undefined)));
+    const until = clock.now() + ATTEMPT_MS;
+    return retryTemporary(
+      { ...retryOptions, signal },
+      () => leaders.withLeader(topic, partition, signal, share),
+      (error) => findKafkaError(error, BROKER_STARTING) !== undefined && clock.now() < until,
+    );
+  }
+
+  async #newBatch({ topic, toMessages, signal }: Delivery, appends: readonly Append[]): Promise<Batch> {
     const { partition } = appends[0]!;
-    await this.identify(topic, partition);
-    const identity = this.#identity;
-    if (identity === undefined) throw unavailableError('Kafka', 'it gave no producer id');
+    const identity = this.#identity ?? (await this.#identify(topic, partition, signal));
     const firstSequence = identity.sequences.get(keyOf(topic, partition)) ?? 0;
     const messages = appends.flatMap(toMessages);
     return { topic, partition, appends, messages, identity, firstSequence, sends: 0, triedAt: 0, hadCompany: false };
@@ -239,6 +246,16 @@ export class Producer {
     const producerEpoch = identity.producerEpoch + 1;
     this.#identity = producerEpoch < MAX_EPOCH ? { ...identity, producerEpoch, sequences: new Map() } : undefined;
   }
+}
+
+function explainMissingId(topic: string, cause: unknown): unknown {
+  const problem = 'Kafka gives no producer id, without which a retry could store a record twice';
+  const acls = `grant the ACL Write on the topic ${topic}, and before Kafka 2.8 also IdempotentWrite on the cluster`;
+  if (findKafkaError(cause, /^CLUSTER_AUTHORIZATION_FAILED/) !== undefined)
+    return new QuorateError('unauthorized', `${problem}; ${acls}`, { cause });
+  if (findKafkaError(cause, /DoesNotSupportApiKey/) !== undefined)
+    return new QuorateError('not-supported', `${problem}; use brokers that support idempotent producers`, { cause });
+  return cause;
 }
 
 function keyOf(topic: string, partition: number): string {

@@ -5,8 +5,7 @@
 import { bytesOf } from '../../../base/hashing/key.ts';
 import * as Bytes from '../bytes.ts';
 import type { NewRecord, StoredRecord, StreamInfo } from '../engine.ts';
-import type { KafkaMessage } from './client.ts';
-import type { OutgoingMessage } from './cluster.ts';
+import type { KafkaMessage, OutgoingMessage } from './messages.ts';
 
 const ID_HEADER = 'quorate-id';
 

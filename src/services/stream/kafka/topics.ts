@@ -9,10 +9,10 @@ import { unavailableError } from '../../../io/client/errors.ts';
 import { MAX_PARTITIONS, MAX_STREAMS } from '../engine.ts';
 import { streamDeleted } from '../errors.ts';
 import type { Bounds, StreamDefinition, StreamInfo } from '../engine.ts';
-import { brokerFactoryOf } from './broker-link.ts';
+import type { BrokerFactory } from './broker-link.ts';
 import { Brokers } from './brokers.ts';
-import type { KafkaAdmin, KafkaClient } from './client.ts';
-import { clusterOf } from './cluster.ts';
+import type { KafkaAdmin } from './client.ts';
+import type { ClientInternals } from './client-internals.ts';
 import { connectClient, Connection } from './connection.ts';
 import { findKafkaError, fromKafka, layoutChanged, ignoreKafkaError, NO_TOPIC } from './errors.ts';
 import { GroupIds } from './group-ids.ts';
@@ -27,24 +27,23 @@ const RECHECK_MS = 1000;
 /** How long the brokers may take to apply a change. By then a cluster has dropped a broker that does not respond. */
 const APPLY_MS = 15_000;
 
-/** How many answers of the admin client, which asks a random broker each time, stand for all brokers. */
-const SAMPLES = 8;
-
 /** Kafka's resource type code for topics. */
 const TOPIC_RESOURCE = 2;
 
 const POLICY_DENIED_WARNING =
   'the data null is written as JSON, and deletes no key; if the topic is compacted, grant the ACL DescribeConfigs';
 
-/** kafkajs-compatible clients do not expose topic ids, so the stream's id is derived from the topic name. */
+/** kafkajs does not expose topic ids, so the stream's id is derived from the topic name. */
 function infoOf(name: string, partitions: number): StreamInfo {
   const layout = { partitions, hash: 'murmur2', versioned: false };
   return { name, id: `kafka-${hashKey128(name).slice(0, 20)}`, ...layout, maxBytes: null, maxAgeMs: null };
 }
 
-/** Manages the topics of a cluster through its admin client. */
+/** Manages the topics of a cluster, and owns the connections that all streams share. */
 export class Topics {
-  readonly kafka: KafkaClient;
+  readonly factory: BrokerFactory;
+  readonly brokers: Brokers;
+  readonly leaders: Leaders;
   readonly clock: Clock;
   readonly groupIds: GroupIds;
   readonly admin: Connection<KafkaAdmin>;
@@ -61,36 +60,25 @@ export class Topics {
   readonly #warnOnce: WarnOnce;
   /** The pending refreshes of the cached metadata, which concurrent calls share. */
   readonly #refreshes = new Map<string, Promise<unknown>>();
-  #leaders: Leaders | null | undefined;
-  #brokers: Brokers | null | undefined;
 
-  constructor(kafka: KafkaClient, clock: Clock, groupIds = new GroupIds(), logging: LogOptions = {}) {
+  constructor(
+    { factory, createAdmin }: ClientInternals,
+    clock: Clock,
+    groupIds = new GroupIds(),
+    logging: LogOptions = {},
+  ) {
     this.#warnOnce = createWarnOnce(logging);
     this.groupIds = groupIds;
-    this.kafka = kafka;
+    this.factory = factory;
+    this.brokers = new Brokers(factory, clock);
+    this.leaders = new Leaders(this.brokers, clock);
     this.clock = clock;
-    this.admin = new Connection(clock, async () => connectClient(kafka.admin()));
+    this.admin = new Connection(clock, async () => connectClient(createAdmin()));
   }
 
-  /** `null` if the client does not let us open connections of our own. */
-  get brokers(): Brokers | null {
-    if (this.#brokers !== undefined) return this.#brokers;
-    const factory = brokerFactoryOf(this.kafka, 'admin');
-    return (this.#brokers = factory && new Brokers(factory, this.clock));
-  }
-
-  /** `null` if the client gives no access to its brokers. */
-  get leaders(): Leaders | null {
-    if (this.#leaders !== undefined) return this.#leaders;
-    const cluster = this.brokers ?? clusterOf(this.kafka);
-    return (this.#leaders = cluster && new Leaders(cluster, this.clock));
-  }
-
-  async close(): Promise<void> {
-    // A late call must open no connection.
-    this.#leaders ??= null;
-    this.#brokers ??= null;
-    await Promise.all([this.admin.close(), this.#brokers?.disconnect(), this.#leaders?.close()]);
+  close(): Promise<void> {
+    this.brokers.close();
+    return this.admin.close();
   }
 
   async open(definition: StreamDefinition, signal?: AbortSignal): Promise<StreamInfo> {
@@ -147,30 +135,18 @@ export class Topics {
 
   async bounds(stream: StreamInfo, signal?: AbortSignal): Promise<Bounds[]> {
     const partitions = Array.from({ length: stream.partitions }, (_, partition) => partition);
-    if (this.brokers !== null) return this.#askLeaders(stream, partitions, signal);
-    const all = await this.callAdmin(stream, signal, (admin) => admin.fetchTopicOffsets(stream.name));
-    return partitions.map((partition) => {
-      const { low, high } = entryOf(all, partition);
-      // The client fetches the start after the end, so the start may be higher.
-      return { start: Number(low), end: Math.max(Number(low), Number(high)) };
-    });
+    return this.#askLeaders(stream, partitions, signal);
   }
 
   async boundsOf(stream: StreamInfo, partition: number, signal?: AbortSignal): Promise<Bounds> {
-    if (this.leaders === null) return (await this.bounds(stream, signal))[partition]!;
     return (await this.#askLeaders(stream, [partition], signal))[0]!;
   }
 
   async offsetAt(stream: StreamInfo, partition: number, time: number, signal?: AbortSignal): Promise<number> {
     const since = Math.max(0, time); // negative timestamps have special meanings in Kafka
-    const { leaders } = this;
-    if (leaders !== null) {
-      const { end } = await this.boundsOf(stream, partition, signal);
-      const offset = await leaders.offsetAt(stream.name, partition, since, signal);
-      return offset < 0 ? end : offset;
-    }
-    const all = await this.callAdmin(stream, signal, (admin) => admin.fetchTopicOffsetsByTimestamp(stream.name, since));
-    return Number(entryOf(all, partition).offset);
+    const { end } = await this.boundsOf(stream, partition, signal);
+    const offset = await this.leaders.offsetAt(stream.name, partition, since, signal);
+    return offset < 0 ? end : offset;
   }
 
   async trim(stream: StreamInfo, partition: number, before: number, signal?: AbortSignal): Promise<void> {
@@ -196,8 +172,8 @@ export class Topics {
     if (cached?.isCompacted !== undefined) return cached.isCompacted;
     const resources = [{ type: TOPIC_RESOURCE, name, configNames: ['cleanup.policy'] }];
     const describe = async (admin: KafkaAdmin): Promise<boolean> => {
-      const answer = await admin.describeConfigs?.({ resources, includeSynonyms: false });
-      return answer?.resources[0]?.configEntries[0]?.configValue.includes('compact') ?? false;
+      const answer = await admin.describeConfigs({ resources, includeSynonyms: false });
+      return answer.resources[0]?.configEntries[0]?.configValue.includes('compact') ?? false;
     };
     const pending = unlessAborted(
       this.#share(`policy ${name}`, () => this.#callController(describe, undefined)),
@@ -229,7 +205,7 @@ export class Topics {
 
   async #askLeaders(stream: StreamInfo, partitions: number[], signal: AbortSignal | undefined): Promise<Bounds[]> {
     const offsetsAt = (time: number): Promise<number[]> =>
-      this.leaders!.offsetsAt(stream.name, partitions, time, signal);
+      this.leaders.offsetsAt(stream.name, partitions, time, signal);
     const [starts, ends] = await this.withLayoutCheck(stream, signal, () =>
       Promise.all([offsetsAt(EARLIEST), offsetsAt(LATEST)]),
     );
@@ -247,16 +223,10 @@ export class Topics {
 
   /**
    * Waits until the brokers have applied a topic's creation or deletion, since the controller answers before that.
-   * Without access to each broker, several answers in a row must agree. Another process may undo the change, so the
-   * wait has a limit.
+   * Another process may undo the change, so the wait has a limit.
    */
   async #untilApplied(name: string, exists: boolean, signal: AbortSignal | undefined): Promise<void> {
-    const isApplied = async (): Promise<boolean> => {
-      if (this.brokers !== null) return this.brokers.allAgree(name, exists);
-      for (let answers = 0; answers < SAMPLES; answers++)
-        if (((await this.#askPartitionCount(name, signal)) !== null) !== exists) return false;
-      return true;
-    };
+    const isApplied = (): Promise<boolean> => this.brokers.allAgree(name, exists);
     const until = this.clock.now() + APPLY_MS;
     for (let polls = 0; !(await unlessAborted(isApplied(), signal)) && this.clock.now() < until; polls++)
       await sleep(this.clock, exponentialMs(10, polls, 250), signal);
@@ -285,11 +255,7 @@ export class Topics {
   /** Fetches a topic's partition count; `null` if the topic does not exist. */
   async #fetchPartitionCount(name: string, signal: AbortSignal | undefined): Promise<number | null> {
     const at = this.clock.now();
-    let partitions = await this.#askPartitionCount(name, signal);
-    // The admin client may have asked a broker that does not know the topic yet.
-    if (this.brokers === null && this.#metadata.has(name))
-      for (let answers = 1; partitions === null && answers < SAMPLES; answers++)
-        partitions = await this.#askPartitionCount(name, signal);
+    const partitions = await this.#askPartitionCount(name, signal);
     this.#metadata.delete(name);
     if (partitions !== null) this.#metadata.set(name, { partitions, at });
     evictOldest(this.#metadata, MAX_STREAMS);
@@ -297,13 +263,8 @@ export class Topics {
   }
 
   async #askPartitionCount(name: string, signal: AbortSignal | undefined): Promise<number | null> {
-    const request = { topics: [name] };
-    // A missing topic is an answer, and must not cost the admin client its connections.
-    const askAdmin = async (admin: KafkaAdmin): Promise<unknown[] | undefined> =>
-      (await ignoreKafkaError(NO_TOPIC, admin.fetchTopicMetadata(request)))?.topics[0]?.partitions;
     try {
-      if (this.brokers === null) return (await this.admin.use(askAdmin, signal))?.length ?? null;
-      const metadata = await unlessAborted(ignoreKafkaError(NO_TOPIC, this.brokers.metadata(request)), signal);
+      const metadata = await unlessAborted(ignoreKafkaError(NO_TOPIC, this.brokers.metadata(name)), signal);
       return metadata?.topicMetadata[0]?.partitionMetadata.length ?? null;
     } catch (cause) {
       signal?.throwIfAborted();
@@ -317,16 +278,8 @@ export class Topics {
   async #create({ name, partitions }: StreamDefinition, signal: AbortSignal | undefined): Promise<void> {
     const topic = { topic: name, numPartitions: partitions, configEntries: [{ name: 'retention.ms', value: '-1' }] };
     // The client waits for leaders on one broker, and fails if that broker does not know the topic yet.
-    const create = (admin: KafkaAdmin): Promise<unknown> =>
-      ignoreKafkaError(NO_TOPIC, admin.createTopics({ topics: [topic] })).then(() => true);
-    if (await ignoreKafkaError(/DoesNotSupportApiKey/, this.#callController(create, signal)))
-      return this.#untilApplied(name, true, signal);
-    // A broker without `CreateTopics` may auto-create a topic when a consumer subscribes to it.
-    const consumer = this.kafka.consumer({ groupId: name, allowAutoTopicCreation: true });
-    const pending = connectClient(consumer)
-      .then(() => consumer.subscribe({ topics: [name], fromBeginning: true }).finally(() => consumer.disconnect()))
-      .catch((error: unknown) => Promise.reject(fromKafka(error)));
-    await unlessAborted(ignoreKafkaError(NO_TOPIC, pending), signal);
+    await this.#callController((admin) => ignoreKafkaError(NO_TOPIC, admin.createTopics({ topics: [topic] })), signal);
+    await this.#untilApplied(name, true, signal);
   }
 
   /**
@@ -345,14 +298,4 @@ export class Topics {
       });
     return this.admin.use(send, signal);
   }
-}
-
-/**
- * Finds a partition in a response. The client returns only the partitions in its metadata, which may briefly be
- * incomplete.
- */
-export function entryOf<Entry extends { readonly partition: number }>(all: readonly Entry[], partition: number): Entry {
-  const entry = all.find((candidate) => candidate.partition === partition);
-  if (entry === undefined) throw unavailableError('Kafka', `its answer lacks partition ${partition}`);
-  return entry;
 }

@@ -1,16 +1,11 @@
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
-import { unlessAborted } from '../../../base/waiting/index.ts';
+import type { RetryOptions } from '../../../base/waiting/index.ts';
 import type { Append, Appended, StreamInfo } from '../engine.ts';
 import { Answers, type Delivery } from './answers.ts';
-import { ClientProducer } from './client-producer.ts';
-import { isWrapped } from './cluster.ts';
+import { addCodecs, CODEC_NAMES } from './codecs.ts';
 import { Producer } from './producer.ts';
 import { lacksOriginalKey, mayDelete, toMessage } from './record.ts';
 import type { Topics } from './topics.ts';
-
-/** The codecs in the order of their numbers in Kafka's protocol. */
-const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];
 
 const UNKNOWN_POLICY_WARNING =
   "Kafka does not tell whether a topic is compacted, so the data null is written as JSON until a tombstone was read, and then as a tombstone; delete keys with format: 'bytes', and wrap a null in an object";
@@ -22,32 +17,24 @@ export class Writer {
   readonly #topics: Topics;
   readonly #answers = new Answers();
   readonly #compression: number;
-  readonly #fallback: ClientProducer;
-  readonly #isWrapped: boolean;
-  #producer: Producer | undefined;
+  readonly #producer: Producer;
 
   /** @throws InvalidOptionError */
-  constructor(topics: Topics, options: LogOptions & { readonly compression?: string }) {
-    const { compression = 'none' } = options;
+  constructor(topics: Topics, retryOptions: RetryOptions, codec = 'none') {
+    const { brokers, leaders, clock } = topics;
+    const compression = CODEC_NAMES.indexOf(codec);
+    if (compression < 0) throw new InvalidOptionError('compression', codec, `one of ${CODEC_NAMES.join(', ')}`);
     this.#topics = topics;
-    this.#isWrapped = isWrapped(topics.kafka, 'producer');
-    this.#compression = CODECS.indexOf(compression);
-    if (this.#compression < 0) throw new InvalidOptionError('compression', compression, `one of ${CODECS.join(', ')}`);
-    this.#fallback = new ClientProducer(topics, this.#answers, this.#compression, options);
-  }
-
-  /** Whether concurrent appends to different partitions share requests, and do not wait for each other. */
-  get separatesPartitions(): boolean {
-    return this.#getProducer()?.isRefused === false;
+    this.#compression = compression;
+    this.#producer = new Producer({ brokers, leaders, clock, retryOptions, answers: this.#answers, compression });
   }
 
   async append(stream: StreamInfo, appends: readonly Append[], signal?: AbortSignal): Promise<Appended[]> {
     const topic = stream.name;
     const write = async (): Promise<void> => {
-      const delivery = { topic, appends, signal, toMessages: await this.#encoderOf(topic, appends, signal) };
-      const producer = this.#getProducer();
-      const hasId = producer && (await unlessAborted(producer.identify(topic, appends[0]?.partition ?? 0), signal));
-      await (hasId ? producer : this.#fallback).deliver(delivery);
+      if (this.#compression > 0) await addCodecs(this.#compression);
+      const toMessages = await this.#encoderOf(topic, appends, signal);
+      await this.#producer.deliver({ topic, appends, signal, toMessages });
     };
     try {
       await this.#topics.withLayoutCheck(stream, signal, write);
@@ -61,18 +48,7 @@ export class Writer {
 
   /** Call this when a topic was deleted. */
   forget(topic: string): void {
-    this.#producer?.forget(topic);
-  }
-
-  close(): Promise<void> {
-    return this.#fallback.close();
-  }
-
-  #getProducer(): Producer | undefined {
-    const { brokers, leaders, clock } = this.#topics;
-    if (this.#isWrapped || !brokers || !leaders) return undefined;
-    const parts = { brokers, leaders, clock, answers: this.#answers, compression: this.#compression };
-    return (this.#producer ??= new Producer(parts));
+    this.#producer.forget(topic);
   }
 
   async #encoderOf(topic: string, appends: readonly Append[], signal?: AbortSignal): Promise<Delivery['toMessages']> {

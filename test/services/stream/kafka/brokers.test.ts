@@ -12,7 +12,6 @@ async function dataOf(records: AsyncIterable<StreamRecord>): Promise<unknown[]> 
 
 describe('Kafka brokers with stale metadata', () => {
   test('do not fail the first open of a new topic', async ({ kafka, streams: { engine }, clock }) => {
-    kafka.offerCoordinator();
     kafka.brokers.lag(1, 3000);
     kafka.instead.set('createTopics', (call) =>
       call().then(() => Promise.reject(protocolError('UNKNOWN_TOPIC_OR_PARTITION'))),
@@ -23,21 +22,12 @@ describe('Kafka brokers with stale metadata', () => {
   });
 
   test('do not make an existing topic look missing', async ({ kafka, streams: { engine } }) => {
-    kafka.offerCoordinator();
     for (const nodeId of [1, 2]) kafka.brokers.lag(nodeId, 60_000);
     kafka.add('orders', 1);
     for (const _ of range(4)) expect(await engine.find!('orders')).toMatchObject({ partitions: 1 });
   });
 
-  test('do not make a topic look deleted to a wrapped client', async (world) => {
-    await world.append(1);
-    await world.wait(6000);
-    world.failOnce('fetchTopicMetadata', protocolError('UNKNOWN_TOPIC_OR_PARTITION'));
-    expect(await world.append(2)).toMatchObject({ added: 1 });
-  });
-
   test('have all applied a deletion when `delete` resolves', async (world) => {
-    world.kafka.offerCoordinator();
     await world.append('old');
     world.kafka.brokers.lag(1, 3000);
     await world.orders.delete();
@@ -45,12 +35,11 @@ describe('Kafka brokers with stale metadata', () => {
   });
 
   test('do not hide records when a former leader answers with its old end', async (world) => {
-    world.kafka.offerCoordinator();
     await world.append(1);
     await dataOf(world.orders.read());
     await world.wait(10_000);
     world.kafka.brokers.lag(1, 60_000);
-    world.kafka.cluster.leaders = [2];
+    world.kafka.brokers.leaders = [2];
     world.kafka.store('orders', [{ partition: 0, key: null, value: '2', headers: {} }]);
     expect(await dataOf(world.orders.read())).toEqual([1, 2]);
   });
@@ -58,7 +47,6 @@ describe('Kafka brokers with stale metadata', () => {
 
 describe('connections to Kafka brokers', () => {
   test('are replaced after a request has timed out', async (world) => {
-    world.kafka.offerCoordinator();
     await world.append(1);
     await dataOf(world.orders.read());
     world.kafka.calls.length = 0;
@@ -67,23 +55,20 @@ describe('connections to Kafka brokers', () => {
     expect(world.kafka.callsOf('disconnect')).toHaveLength(1);
   });
 
-  for (const client of ['plain', 'wrapped'])
-    test(`of a ${client} client are kept when \`status\` finds no dead-letter topic`, async (world) => {
-      if (client === 'plain') world.kafka.offerCoordinator();
-      await world.append(1);
-      for (const _ of range(3)) await world.orders.group('g').status();
-      expect(world.kafka.callsOf('disconnect')).toEqual([]);
-    });
+  test('are kept when `status` finds no dead-letter topic', async (world) => {
+    await world.append(1);
+    for (const _ of range(3)) await world.orders.group('g').status();
+    expect(world.kafka.callsOf('disconnect')).toEqual([]);
+  });
 
   test('name the topic that the user may not describe', async (world) => {
-    world.failOnce('fetchTopicMetadata', protocolError('TOPIC_AUTHORIZATION_FAILED'));
+    world.kafka.brokers.denied.add('orders.g.dead');
     await expect(world.streams.engine.find!('orders.g.dead')).rejects.toThrow(/topic orders\.g\.dead; grant/);
   });
 });
 
 describe('a batch that compaction has emptied', () => {
   test('does not stop a group or a reader', async (world) => {
-    world.kafka.offerCoordinator();
     await world.append(1, 2, 3, 4, 5);
     const log = world.kafka.partitionsOf('orders')[0]!;
     log.messages = [log.messages[0]!, log.messages[3]!];
@@ -93,7 +78,6 @@ describe('a batch that compaction has emptied', () => {
   });
 
   test('is not assumed when a broker waits in vain for its records', async (world) => {
-    world.kafka.offerCoordinator();
     await world.append(1);
     const partitions = [{ partition: 0, highWatermark: '1', lastStableOffset: '1', messages: [] }];
     const nothing = (count: number) => async () => {

@@ -1,7 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect } from 'vitest';
 import { ClosedError } from '../../../../src/entries/core.ts';
 import type { Stream, StreamRecord } from '../../../../src/entries/stream.ts';
-import { kafkaStreams } from '../../../../src/entries/stream/kafka.ts';
 import { infoOf } from '../samples.ts';
 import { protocolError } from './fake-kafka.ts';
 import { test } from './engine-fixtures.ts';
@@ -26,10 +25,6 @@ const withCode = (code: string, words = /./): unknown =>
 const missingCall = () => Object.assign(new Error('too old'), { name: 'KafkaJSServerDoesNotSupportApiKey' });
 
 describe('Kafka topics', () => {
-  it('throws if the `kafka` option is not a client', () => {
-    expect(() => kafkaStreams({ kafka: 'localhost:9092' as never })).toThrow(/kafka.*new Kafka/);
-  });
-
   test('creates a topic with the requested partitions and unlimited retention', async ({ streams, kafka }) => {
     await streams.stream('a', { partitions: 3 }).status();
     const configEntries = [{ name: 'retention.ms', value: '-1' }];
@@ -47,10 +42,10 @@ describe('Kafka topics', () => {
     await expect(world.append(1)).rejects.toEqual(withCode('unauthorized', /TOPIC_AUTH/));
   });
 
-  test('retries topic creation during a controller election instead of using auto-creation', async (world) => {
+  test('retries topic creation during a controller election', async (world) => {
     world.failOnce('createTopics', Object.assign(new Error('no broker'), { name: 'KafkaJSBrokerNotFound' }));
     await world.append(1);
-    expect([world.kafka.callsOf('createTopics').length, world.kafka.callsOf('consumer')]).toEqual([2, []]);
+    expect(world.kafka.callsOf('createTopics')).toHaveLength(2);
   });
 
   test('accepts a topic with at most 256 partitions', async ({ streams, kafka }) => {
@@ -65,7 +60,8 @@ describe('Kafka topics', () => {
     consume(world.orders);
     await world.wait();
     world.kafka.add('orders', 1);
-    world.kafka.membersOf('orders.g')[0]!.assign([0, 1]);
+    await world.rebalance();
+    await world.wait(100);
     expect(world.errors).toEqual([withCode('layout-differs')]);
     await world.wait(5000);
     await expect(world.append(2)).rejects.toEqual(withCode('layout-differs'));
@@ -128,11 +124,9 @@ describe('Kafka topics', () => {
     await expect(streams.engine.open({ ...infoOf(), versioned: true })).rejects.toEqual(withCode('not-supported'));
   });
 
-  test('falls back to auto-creation if the broker lacks CreateTopics', async (world) => {
+  test('refuses a new stream if the broker lacks CreateTopics', async (world) => {
     world.failOnce('createTopics', missingCall());
-    await expect(world.streams.engine.open(infoOf())).rejects.toEqual(withCode('unavailable', /create it/));
-    expect(world.kafka.callsOf('consumer')).toMatchObject([{ allowAutoTopicCreation: true }]);
-    expect(world.kafka.callsOf('subscribe')).toMatchObject([{ topics: ['orders'] }]);
+    await expect(world.streams.engine.open(infoOf())).rejects.toEqual(withCode('not-supported', /admin tools/));
   });
 
   test('deletes a topic only once, and rejects later calls with `stream-deleted`', async ({
@@ -148,16 +142,8 @@ describe('Kafka topics', () => {
 });
 
 describe('appending to Kafka', () => {
-  test('creates a new idempotent producer after a failed send', async (world) => {
-    await world.append(1);
-    world.failOnce('send', protocolError('NOT_ENOUGH_REPLICAS'));
-    await world.append(2);
-    expect(world.kafka.callsOf('producer')).toMatchObject([{ idempotent: true }, { idempotent: true }]);
-    expect(await dataOf(world.orders.read())).toEqual([1, 2]);
-  });
-
   test('waits for a timed-out send to finish, so that it cannot land after later appends', async (world) => {
-    world.kafka.instead.set('send', (send) => world.wait(15_000).then(send));
+    world.kafka.instead.set('produce', (send) => world.wait(15_000).then(send));
     await world.append(1);
     await world.append(2);
     await world.wait(15_000);
@@ -165,7 +151,7 @@ describe('appending to Kafka', () => {
   });
 
   test('resends an append if the response omits its partition', async (world) => {
-    world.kafka.instead.set('send', async () => [{ partition: 0, baseOffset: '0' }]);
+    world.kafka.instead.set('produce', async () => ({ topics: [{ partitions: [{ partition: 0, baseOffset: '0' }] }] }));
     const stream = world.streams.stream('two', { partitions: 2 });
     await stream.append([...'abcd'].map((key) => ({ key, data: key })));
     expect(await dataOf(stream.read({ partition: 1 }))).toEqual(['d']);
@@ -174,23 +160,8 @@ describe('appending to Kafka', () => {
   test('batches appends into one request, up to the size limit per partition', async (world) => {
     await Promise.all([world.append(1), world.append(2)]);
     await world.append('a'.repeat(400_000), 'b'.repeat(400_000));
-    const sent = world.kafka.callsOf('send') as { messages: unknown[] }[];
-    expect(sent.map(({ messages }) => messages.length)).toEqual([2, 1, 1]);
-  });
-
-  test('falls back to a non-idempotent producer if the cluster denies a producer id', async (world) => {
-    await world.orders.status();
-    world.failOnce('connect', protocolError('CLUSTER_AUTHORIZATION_FAILED'));
-    await world.append(1);
-    expect(world.kafka.callsOf('producer')).toMatchObject(
-      [true, false].map((idempotent) => ({ idempotent, allowAutoTopicCreation: false })),
-    );
-  });
-
-  test("installs a partitioner that keeps each message's explicit partition", async (world) => {
-    await world.append(1);
-    const [config] = world.kafka.callsOf('producer') as { createPartitioner(): (args: object) => number }[];
-    expect(config!.createPartitioner()({ message: { partition: 2 } })).toBe(2);
+    const sent = world.kafka.callsOf('produce') as { topicData: [{ partitions: [{ messages: unknown[] }] }] }[];
+    expect(sent.map(({ topicData }) => topicData[0].partitions[0].messages.length)).toEqual([2, 1, 1]);
   });
 });
 
@@ -207,28 +178,15 @@ describe('reading from Kafka', () => {
   });
 
   for (const [what, start] of [['some', 2] as const, ['all', 3] as const])
-    test(`rejects with trimmed when retention removes ${what} records between two fetches`, async (world) => {
+    test(`rejects with trimmed when retention removes ${what} records just before the fetch`, async (world) => {
       await world.append(1, 2, 3);
       const reading = dataOf(world.orders.read());
-      world.kafka.instead.set('run', async (run) => {
-        await world.wait();
+      world.kafka.instead.set('fetch', async (fetch) => {
         world.kafka.partitionsOf('orders')[0]!.start = start;
-        return run();
+        return fetch();
       });
       await expect(reading).rejects.toEqual(withCode('trimmed'));
     });
-
-  test('does not mistake a stale batch from before a seek for a gap', async (world) => {
-    const { first } = await world.member();
-    await first.read!(2, first.signal);
-    const reading = first.read!(0, first.signal);
-    const reader = [...world.kafka.consumers].find(({ config }) => config.groupId.includes('reader'))!;
-    reader.isCut = true;
-    await world.wait();
-    reader.deliver(0, 2);
-    reader.isCut = false;
-    expect((await reading).records).toHaveLength(3);
-  });
 
   test('rejects with `foreign-position` when the broker has lost records', async (world) => {
     const { first } = await world.member();
@@ -242,18 +200,6 @@ describe('reading from Kafka', () => {
     expect(await engine.read(await engine.open(infoOf()), 1, 0)).toEqual({ records: [], next: 0, end: 0 });
   });
 
-  test('reuses one consumer until a minute after the last read', async (world) => {
-    await world.append(1);
-    for (let reads = 0; reads < 3; reads++) {
-      await dataOf(world.orders.read());
-      world.clock.advance(40_000);
-    }
-    expect([world.kafka.callsOf('consumer').length, world.kafka.consumers.size]).toEqual([1, 1]);
-    world.clock.advance(20_000);
-    await world.wait(1);
-    expect(world.kafka.consumers.size).toBe(0);
-  });
-
   test('returns no stale records after a topic is deleted and recreated', async (world) => {
     for (const data of [1, 2]) {
       await world.append(data);
@@ -265,111 +211,89 @@ describe('reading from Kafka', () => {
 
 describe('a Kafka group member', () => {
   test('can commit during a rebalance, and resumes if it keeps the partition', async (world) => {
-    const { runs, first, consumer } = await world.member();
-    consumer.emit('rebalancing');
+    const { runs, first } = await world.member();
+    await world.rebalance();
     expect([first.releasing.aborted, first.signal.aborted]).toEqual([true, false]);
-    await first.commit(1);
-    world.failOnce('commitOffsets', protocolError('ILLEGAL_GENERATION'));
-    const committing = first.commit(2);
-    await world.wait(10);
-    consumer.assign([0]);
-    await committing;
-    expect(runs).toHaveLength(1);
+    await first.commit(2);
     first.finish();
     await world.wait();
-    expect([runs[1]!.offset, world.errors]).toEqual([2, []]);
+    expect([runs[1]!.offset, runs[1]!.token, world.errors]).toEqual([2, first.token, []]);
   });
 
   test('commits nothing for a partition that has moved', async (world) => {
-    const { first, consumer } = await world.member();
-    consumer.assign([]);
-    await expect(first.commit(1)).rejects.toEqual(withCode('not-held'));
-    expect(world.kafka.callsOf('commitOffsets')).toEqual([]);
+    world.kafka.add('orders', 2);
+    const { runs } = await world.member();
+    await world.otherMember();
+    await expect(runs[1]!.commit(1)).rejects.toEqual(withCode('not-held'));
+    expect(world.kafka.callsOf('offsetCommit')).toEqual([]);
   });
 
   test('rejects a commit with `not-held` if another member has owned the partition in the meantime', async (world) => {
-    const { runs, first, consumer } = await world.member();
+    const { runs, first } = await world.member();
     const metadata = JSON.stringify({ quorate: 1, token: 2e15, seek: null });
     world.kafka.offsets.set('orders.g', new Map([[0, { offset: '3', metadata }]]));
-    consumer.assign([0]);
-    await expect(first.commit(1)).rejects.toEqual(withCode('not-held'));
-    await world.wait();
+    await world.rebalance();
+    first.finish();
+    await world.wait(2000);
+    await expect(first.commit(1)).rejects.toEqual(withCode('not-held', /in the meantime/));
     expect(runs[1]).toMatchObject({ offset: 3, token: BigInt(2e15 + 1) });
   });
 
   test('loses its partitions when heartbeats stop, and regains them with a higher token', async (world) => {
-    const { runs, first, consumer } = await world.member();
-    consumer.isCut = true;
+    const { runs, first } = await world.member();
+    world.kafka.coordinator.frozen.add(1);
     await world.wait(6000);
     expect(first.signal.reason).toEqual(withCode('not-held'));
-    consumer.isCut = false;
-    await world.wait();
+    world.kafka.coordinator.moveTo(2);
+    await world.wait(15_000);
     expect(runs[1]!.token).toBeGreaterThan(first.token);
-  });
-
-  test('retries a commit that the client silently dropped', async (world) => {
-    const { first } = await world.member();
-    world.kafka.instead.set('commitOffsets', async () => {});
-    await first.commit(2);
-    expect((await world.orders.group('g').status()).lag).toBe(1);
   });
 
   test('does not treat the group as new when an offset response omits the partition', async (world) => {
     world.kafka.offsets.set('orders.g', new Map([[0, { offset: '2', metadata: 'of another program' }]]));
-    world.kafka.instead.set('fetchOffsets', async () => [{ partitions: [] }]);
+    world.kafka.instead.set('offsetFetch', async () => ({ responses: [{ partitions: [] }] }));
     expect((await world.member()).first.offset).toBe(2);
   });
 
-  test("disables the client's auto-commit and automatic restarts", async (world) => {
-    const { config } = (await world.member()).consumer;
-    expect(config).toMatchObject({ sessionTimeout: 6000, heartbeatInterval: 1000, allowAutoTopicCreation: false });
-    expect(await config.retry!.restartOnFailure()).toBe(false);
-    expect(world.kafka.callsOf('run')).toMatchObject([{ autoCommit: false }, { autoCommit: false }]);
+  test('joins with `ttlMs` as its session timeout, and adds `drainMs` for a rebalance', async (world) => {
+    await world.member();
+    expect(world.kafka.callsOf('joinGroup')).toMatchObject([{ sessionTimeout: 6000, rebalanceTimeout: 6100 }]);
   });
 
   test('loses only the partitions that have moved', async (world) => {
     world.kafka.add('orders', 3);
-    const { runs, consumer } = await world.member();
-    const held = () => runs.filter(({ signal }) => !signal.aborted).map(({ partition }) => partition);
-    expect(held()).toEqual([0, 1, 2]);
-    consumer.assign([1]);
-    expect(held()).toEqual([1]);
-    consumer.emit('group_join', { memberId: consumer.memberId, memberAssignment: {} });
-    await world.wait(1);
-    expect([held(), world.errors]).toEqual([[], []]);
+    const { runs } = await world.member();
+    const first = [...runs];
+    for (const run of first) run.releasing.addEventListener('abort', () => run.finish());
+    await world.otherMember();
+    expect([first.map(({ signal }) => signal.aborted), world.errors]).toEqual([[false, true, false], []]);
   });
 
-  test('joins again after a crash, and ignores the old consumer', async (world) => {
-    const { runs, consumer } = await world.member();
-    consumer.emit('crash', { error: new Error('crashed') });
-    await world.wait();
-    consumer.assign([]);
+  test('joins again after its session has failed', async (world) => {
+    const { runs } = await world.member();
+    world.failOnce('heartbeat', protocolError('GROUP_AUTHORIZATION_FAILED'));
+    await world.wait(2000);
     expect(runs.map(({ signal }) => signal.aborted)).toEqual([true, false]);
-    expect(world.errors).toEqual([withCode('unavailable', /crashed/)]);
+    expect(world.errors).toEqual([withCode('unauthorized')]);
   });
 
-  test('retries a silently dropped commit even after an earlier commit succeeded', async (world) => {
+  test('counts its session from when a heartbeat was sent, not from its late answer', async (world) => {
     const { first } = await world.member();
-    await first.commit(1);
-    world.kafka.instead.set('commitOffsets', async () => {});
-    await first.commit(3);
-    expect((await world.orders.group('g').status()).lag).toBe(0);
-  });
-
-  test('does not extend its session by a full TTL after a late heartbeat', async (world) => {
-    const { first, consumer } = await world.member();
-    consumer.isCut = true;
-    world.clock.advance(5000);
-    consumer.emit('heartbeat');
+    const answered = Promise.withResolvers<void>();
+    world.kafka.instead.set('heartbeat', (send) => world.wait(1500).then(send).finally(answered.resolve));
+    await answered.promise;
+    world.kafka.coordinator.frozen.add(1);
+    await world.wait(4400);
     first.requireValid();
-    world.clock.advance(1000);
+    await world.wait(200);
     expect(() => first.requireValid()).toThrow('not confirmed the session');
   });
 
   test('restarts a partition after a permanent error', async (world) => {
-    world.failOnce('fetchOffsets', new ClosedError('the admin'));
-    expect((await world.member()).runs).toHaveLength(1);
-    expect(world.errors).toEqual([withCode('closed')]);
+    world.failOnce('offsetFetch', new ClosedError('the connection'));
+    const { runs } = await world.member();
+    await world.wait();
+    expect([runs.length, world.errors]).toEqual([1, [withCode('closed')]]);
   });
 });
 
@@ -476,13 +400,12 @@ describe('a Kafka consumer group', () => {
   });
 
   test('seeks through a local member once the rebalance has finished', async (world) => {
-    const { runs, first, consumer } = await world.member();
-    consumer.assign([]);
-    first.finish();
-    consumer.emit('rebalancing');
+    const { runs, first } = await world.member();
+    await world.rebalance();
     const seeking = world.streams.engine.groups.seek(infoOf(1), 'g', new Map([[0, 2]]), { id: 'once' });
-    await world.wait(100);
-    consumer.assign([0]);
+    await world.wait(50);
+    expect(world.kafka.callsOf('offsetCommit')).toEqual([]);
+    first.finish();
     await seeking;
     runs.at(-1)!.finish();
     await world.wait(100);
@@ -491,14 +414,15 @@ describe('a Kafka consumer group', () => {
 
   test('rejects a seek unless this process owns all partitions', async (world) => {
     world.kafka.add('orders', 3);
-    (await world.member()).consumer.assign([0, 1]);
+    await world.member();
+    await world.otherMember();
     await expect(world.orders.group('g').seek('end')).rejects.toEqual(withCode('conflict'));
-    expect(world.kafka.callsOf('commitOffsets')).toEqual([]);
+    expect(world.kafka.callsOf('offsetCommit')).toEqual([]);
   });
 
   for (const [call, type, code] of [
-    ['commitOffsets', 'UNKNOWN_MEMBER_ID', 'unavailable'],
-    ['run', 'GROUP_AUTHORIZATION_FAILED', 'unauthorized'],
+    ['offsetCommit', 'UNKNOWN_MEMBER_ID', 'unavailable'],
+    ['joinGroup', 'GROUP_AUTHORIZATION_FAILED', 'unauthorized'],
   ] as const)
     test(`fails a seek on ${type}, and leaves no temporary member behind`, async (world) => {
       await world.orders.status();
@@ -515,14 +439,13 @@ describe('a Kafka consumer group', () => {
   });
 
   test('lists a remote member that has not committed yet', async (world) => {
-    const { consumer } = await world.member();
-    expect((await world.open().engine.groups.get(infoOf(1), 'g')).members).toEqual([consumer.memberId]);
+    await world.member();
+    expect((await world.open().engine.groups.get(infoOf(1), 'g')).members).toEqual(['member-1']);
   });
 
   test('does not list a joining member twice before it knows its member id', async (world) => {
-    world.kafka.instead.set('run', async () => {});
+    world.kafka.instead.set('joinGroup', (join) => join().finally(() => world.wait(2000)));
     await world.member();
-    world.kafka.instead.set('describeGroups', async () => ({ groups: [{ members: [{ memberId: 'joining' }] }] }));
     expect((await world.orders.group('g').status()).members).toEqual(['me']);
   });
 

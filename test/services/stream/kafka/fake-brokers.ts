@@ -1,5 +1,5 @@
 import { sleep } from '../../../../src/base/waiting/index.ts';
-import type { Broker, ProducingBroker } from '../../../../src/services/stream/kafka/cluster.ts';
+import type { Broker, ProducingBroker } from '../../../../src/services/stream/kafka/messages.ts';
 import type { FakeKafka } from './fake-kafka.ts';
 
 type Produce = Parameters<ProducingBroker['produce']>[0];
@@ -23,8 +23,12 @@ export class FakeBrokers {
   readonly kafka: FakeKafka;
   /** The brokers that the cluster has not dropped. */
   live = [1, 2, 3];
+  /** The leader's node id for each partition, the same in all topics; 1 by default, and -1 for no leader. */
+  leaders: number[] = [];
   /** The topics that refuse a record without a key. */
   readonly compacted = new Set<string>();
+  /** The topics that the user may not describe. */
+  readonly denied = new Set<string>();
   /** The partitions that store records, but cannot replicate them. */
   readonly slow = new Set<number>();
   readonly #staleViews = new Map<number, View>();
@@ -56,7 +60,8 @@ export class FakeBrokers {
         topicName: topic,
         partitions: partitions.map(({ partition, fetchOffset }) => {
           this.#endOf(nodeId, topic, partition);
-          const { start, end, messages: all } = kafka.partitionsOf(topic)[partition]!;
+          const { start, end, messages: all, error } = kafka.partitionsOf(topic)[partition]!;
+          if (error !== undefined) throw error;
           if (+fetchOffset < start || +fetchOffset > end) refuse('OFFSET_OUT_OF_RANGE');
           // An offset without a message is an emptied batch that ends its segment.
           const at = all.findIndex(({ offset }) => offset === fetchOffset);
@@ -78,7 +83,9 @@ export class FakeBrokers {
       responses: topics.map(({ topic, partitions }) => ({
         partitions: partitions.map(({ partition, timestamp }) => {
           const end = this.#endOf(nodeId, topic, partition);
-          return { partition, offset: `${timestamp === -1 ? end : kafka.partitionsOf(topic)[partition]!.start}` };
+          const { start, messages } = kafka.partitionsOf(topic)[partition]!;
+          const offset = [start, end][timestamp + 2] ?? messages.find((one) => +one.timestamp >= timestamp)?.offset;
+          return { partition, offset: `${offset ?? -1}` };
         }),
       })),
     });
@@ -87,6 +94,8 @@ export class FakeBrokers {
       listOffsets,
       metadata: async (topics: string[]) => {
         const { ends, leaders } = this.#viewOf(nodeId);
+        if (topics.some((topic) => this.denied.has(topic))) refuse('TOPIC_AUTHORIZATION_FAILED');
+        if (topics.length > 0 && leaders.includes(-1)) refuse('LEADER_NOT_AVAILABLE');
         const topicMetadata = topics.map((topic) => ({
           partitionMetadata: (ends.get(topic) ?? refuse('UNKNOWN_TOPIC_OR_PARTITION')).map((_, partitionId) => ({
             partitionId,
@@ -135,8 +144,8 @@ export class FakeBrokers {
   }
 
   #viewOf(nodeId: number): View {
-    const { topics, cluster } = this.kafka;
+    const { topics } = this.kafka;
     const ends = new Map(Array.from(topics, ([name, logs]) => [name, logs.map(({ end }) => end)]));
-    return this.#staleViews.get(nodeId) ?? { ends, leaders: [...cluster.leaders] };
+    return this.#staleViews.get(nodeId) ?? { ends, leaders: [...this.leaders] };
   }
 }

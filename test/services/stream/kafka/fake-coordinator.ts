@@ -11,17 +11,23 @@ interface Member {
   joined?: PromiseWithResolvers<void> | undefined;
 }
 
+class Group {
+  readonly members = new Map<string, Member>();
+  generation = 0;
+  rebalanceAt: number | undefined;
+  assignments = Promise.withResolvers<Map<string, Uint8Array>>();
+}
+
 function refuse(type: string): never {
   throw Object.assign(new Error(type), { type });
 }
 
 /**
- * Brokers 1 to 3, which coordinate one group by the rules of Kafka 3.9. A connection answers in order, a join blocks
+ * Brokers 1 to 3, which coordinate groups by the rules of Kafka 3.9. A connection answers in order, a join blocks
  * until all members have joined, and commits are accepted until then.
  */
 export class FakeCoordinator {
   readonly kafka: FakeKafka;
-  readonly members = new Map<string, Member>();
   /** The brokers that accept connections, but never answer. */
   readonly frozen = new Set<number>();
   /** The brokers that the client was configured with. */
@@ -31,36 +37,43 @@ export class FakeCoordinator {
   /** Some brokers that are compatible with Kafka do this. */
   refusesCommitsInRebalance = false;
   commitDelayMs = 0;
-  generation = 0;
+  readonly #groups = new Map<string, Group>();
   #nodeId = 1;
-  #rebalanceAt: number | undefined;
-  #assignments = Promise.withResolvers<Map<string, Uint8Array>>();
   #ids = 0;
 
   constructor(kafka: FakeKafka) {
     this.kafka = kafka;
   }
 
-  /** Moves the group to another broker, which restarts the sessions and has no pending joins. */
+  groupOf(groupId: string): Group {
+    return this.#groups.getOrInsertComputed(groupId, () => new Group());
+  }
+
+  /** Moves the groups to another broker, which restarts the sessions and has no pending joins. */
   moveTo(nodeId: number): void {
     this.#nodeId = nodeId;
-    for (const member of this.members.values()) {
+    for (const member of this.#groups.values().flatMap(({ members }) => members.values())) {
       member.seenAt = this.kafka.clock.now();
       member.joined = undefined;
     }
   }
 
   expel(memberId: string): void {
-    this.members.get(memberId)?.joined?.resolve();
-    this.members.delete(memberId);
-    this.#rebalance();
+    for (const group of this.#groups.values()) {
+      group.members.get(memberId)?.joined?.resolve();
+      if (group.members.delete(memberId)) this.#rebalance(group);
+    }
   }
 
   /** The internals of a kafkajs `Cluster`. */
   factory(): BrokerFactory {
     let seedsUsed = 0;
-    const build = async (address?: Address) => address?.port ?? this.seeds[seedsUsed++ % this.seeds.length];
-    const createBroker = ({ connectionPool }: { connectionPool: unknown }) => this.#connect(connectionPool as number);
+    const build = async (address?: Address) => ({
+      pool: [],
+      nodeId: address?.port ?? this.seeds[seedsUsed++ % this.seeds.length],
+    });
+    const createBroker = ({ connectionPool }: { connectionPool: unknown }) =>
+      this.#connect((connectionPool as { nodeId: number }).nodeId);
     return { rootLogger: null, connectionPoolBuilder: { build }, brokerPool: { createBroker } };
   }
 
@@ -83,89 +96,90 @@ export class FakeCoordinator {
 
   #requests(nodeId: number): Omit<GroupBroker, 'connect' | 'connectionPool'> {
     const { kafka } = this;
-    const check = (memberId?: string, generation = this.generation): void => {
+    const check = (groupId: string, memberId?: string, generation?: number): Group => {
+      const group = this.groupOf(groupId);
       if (nodeId !== this.#nodeId) refuse('NOT_COORDINATOR_FOR_GROUP');
       if (this.isLoading) refuse('GROUP_LOAD_IN_PROGRESS');
-      this.#expire();
-      if (memberId === undefined) return;
-      (this.members.get(memberId) ?? refuse('UNKNOWN_MEMBER_ID')).seenAt = kafka.clock.now();
-      if (generation !== this.generation) refuse('ILLEGAL_GENERATION');
+      this.#expire(group);
+      if (memberId === undefined) return group;
+      (group.members.get(memberId) ?? refuse('UNKNOWN_MEMBER_ID')).seenAt = kafka.clock.now();
+      if (generation !== undefined && generation !== group.generation) refuse('ILLEGAL_GENERATION');
+      return group;
     };
-    const listMembers = () => Array.from(this.members.keys(), (memberId) => ({ memberId }));
+    const listMembers = ({ members }: Group) => Array.from(members.keys(), (memberId) => ({ memberId }));
     return {
       findGroupCoordinator: async () => ({ coordinator: { host: 'broker', port: this.#nodeId } }),
       ...kafka.brokers.requests(nodeId),
       joinGroup: async (request) => {
-        check(request.memberId || undefined);
+        const group = check(request.groupId, request.memberId || undefined);
         const [memberId, joined] = [request.memberId || `member-${++this.#ids}`, Promise.withResolvers<void>()];
-        this.members.set(memberId, { ...request, seenAt: kafka.clock.now(), joined });
-        this.#rebalance();
+        group.members.set(memberId, { ...request, seenAt: kafka.clock.now(), joined });
+        this.#rebalance(group);
         await joined.promise;
-        check(memberId);
-        const members = listMembers();
-        return { generationId: this.generation, leaderId: members[0]!.memberId, memberId, members };
+        const members = listMembers(check(request.groupId, memberId));
+        return { generationId: group.generation, leaderId: members[0]!.memberId, memberId, members };
       },
-      syncGroup: async ({ memberId, generationId, groupAssignment }) => {
-        check(memberId, generationId);
+      syncGroup: async ({ groupId, memberId, generationId, groupAssignment }) => {
+        const group = check(groupId, memberId, generationId);
         if (groupAssignment.length > 0)
-          this.#assignments.resolve(new Map(groupAssignment.map((one) => [one.memberId, one.memberAssignment])));
-        const assignments = await this.#assignments.promise;
-        if (this.#rebalanceAt !== undefined) refuse('REBALANCE_IN_PROGRESS');
+          group.assignments.resolve(new Map(groupAssignment.map((one) => [one.memberId, one.memberAssignment])));
+        const assignments = await group.assignments.promise;
+        if (group.rebalanceAt !== undefined) refuse('REBALANCE_IN_PROGRESS');
         return { memberAssignment: assignments.get(memberId) ?? new Uint8Array() };
       },
-      heartbeat: async ({ memberId, groupGenerationId }) => {
+      heartbeat: async ({ groupId, memberId, groupGenerationId }) => {
         if (this.isLoading && nodeId === this.#nodeId) return;
-        check(memberId, groupGenerationId);
-        if (this.#rebalanceAt !== undefined) refuse('REBALANCE_IN_PROGRESS');
+        if (check(groupId, memberId, groupGenerationId).rebalanceAt !== undefined) refuse('REBALANCE_IN_PROGRESS');
       },
-      leaveGroup: async ({ memberId }) => (check(memberId), this.expel(memberId)),
+      leaveGroup: async ({ groupId, memberId }) => (check(groupId, memberId), this.expel(memberId)),
       offsetCommit: async ({ groupId, memberId, groupGenerationId, topics: [topic] }) => {
-        check(memberId, groupGenerationId);
-        if (this.refusesCommitsInRebalance && this.#rebalanceAt !== undefined) refuse('REBALANCE_IN_PROGRESS');
+        const { rebalanceAt } = check(groupId, memberId, groupGenerationId);
+        if (this.refusesCommitsInRebalance && rebalanceAt !== undefined) refuse('REBALANCE_IN_PROGRESS');
         kafka.partitionsOf(topic!.topic);
         const commits = topic!.partitions.map((commit) => [commit.partition, commit] as const);
         kafka.offsets.set(groupId, new Map([...(kafka.offsets.get(groupId) ?? []), ...commits]));
         if (this.commitDelayMs > 0) await sleepInBackground(kafka.clock, this.commitDelayMs);
       },
       offsetFetch: async ({ groupId, topics: [topic] }) => {
-        check();
+        check(groupId);
         const stored = (partition: number) => kafka.offsets.get(groupId)?.get(partition);
         const none = { offset: '-1', metadata: '' };
         const partitions = topic!.partitions.map(({ partition }) => ({ partition, ...(stored(partition) ?? none) }));
         return { responses: [{ partitions }] };
       },
-      describeGroups: async () => (check(), { groups: [{ members: listMembers() }] }),
+      describeGroups: async ({ groupIds }) => ({ groups: [{ members: listMembers(check(groupIds[0]!)) }] }),
     };
   }
 
-  #rebalance(): void {
-    const members = [...this.members.values()];
-    this.#assignments.resolve(new Map());
-    if (this.#rebalanceAt === undefined) this.#watchRebalance((this.#rebalanceAt = this.kafka.clock.now()));
+  /** Begins a rebalance, or ends it if all members have joined. */
+  #rebalance(group: Group): void {
+    const members = [...group.members.values()];
+    group.assignments.resolve(new Map());
+    if (group.rebalanceAt === undefined) this.#watchRebalance(group, (group.rebalanceAt = this.kafka.clock.now()));
     if (members.some(({ joined }) => joined === undefined)) return;
-    this.generation++;
-    this.#rebalanceAt = undefined;
-    this.#assignments = Promise.withResolvers();
+    group.generation++;
+    group.rebalanceAt = undefined;
+    group.assignments = Promise.withResolvers();
     for (const member of members) {
       member.joined!.resolve();
       Object.assign(member, { joined: undefined, seenAt: this.kafka.clock.now() });
     }
   }
 
-  #watchRebalance(since: number): void {
+  #watchRebalance(group: Group, since: number): void {
     this.kafka.clock.after(100, () => {
-      if (this.#rebalanceAt !== since) return;
-      this.#expire();
-      this.#watchRebalance(since);
+      if (group.rebalanceAt !== since) return;
+      this.#expire(group);
+      this.#watchRebalance(group, since);
     });
   }
 
-  #expire(): void {
+  #expire({ members, rebalanceAt }: Group): void {
     if (this.isLoading || this.frozen.has(this.#nodeId)) return;
     const now = this.kafka.clock.now();
-    const rebalanceMs = Math.max(...Array.from(this.members.values(), ({ rebalanceTimeout }) => rebalanceTimeout));
-    const isOverdue = now - (this.#rebalanceAt ?? now) > rebalanceMs;
-    for (const [id, { joined, seenAt, sessionTimeout }] of this.members)
+    const rebalanceMs = Math.max(...Array.from(members.values(), ({ rebalanceTimeout }) => rebalanceTimeout));
+    const isOverdue = now - (rebalanceAt ?? now) > rebalanceMs;
+    for (const [id, { joined, seenAt, sessionTimeout }] of members)
       if (joined === undefined && (isOverdue || now - seenAt > sessionTimeout)) this.expel(id);
   }
 }

@@ -1,8 +1,8 @@
-import { EventEmitter } from 'node:events';
 import type { Clock } from '../../../../src/entries/core.ts';
 import type * as Kafka from '../../../../src/entries/stream/kafka.ts';
+import type { BrokerFactory } from '../../../../src/services/stream/kafka/broker-link.ts';
+import type { KafkaMessage, OutgoingMessage } from '../../../../src/services/stream/kafka/messages.ts';
 import { FakeBrokers } from './fake-brokers.ts';
-import { FakeCluster } from './fake-cluster.ts';
 import { FakeCoordinator } from './fake-coordinator.ts';
 
 /** The error that kafkajs throws for a protocol error code. */
@@ -14,51 +14,43 @@ interface Partition {
   start: number;
   end: number;
   /** Offsets without a message are transaction markers, or were compacted. */
-  messages: Kafka.KafkaMessage[];
+  messages: KafkaMessage[];
+  /** The error that decoding its records gives. */
+  error?: Error;
 }
 
-type Config = Parameters<Kafka.KafkaClient['consumer']>[0];
+const CREATE_CLUSTER = Symbol('private:Kafka:createCluster');
 
 /**
- * A fake kafkajs client for features that the mock broker lacks: admin calls, compaction and precisely timed events. A
- * new member gets all partitions.
+ * A stand-in for kafkajs and three brokers, for features that the mock cluster lacks: admin calls, compaction and
+ * precisely timed events.
  */
 export class FakeKafka implements Kafka.KafkaClient {
   readonly clock: Clock;
   readonly topics = new Map<string, Partition[]>();
   /** Committed offsets, by group and then by partition. */
   readonly offsets = new Map<string, Map<number, { offset: string; metadata: string | null }>>();
-  readonly consumers = new Set<FakeConsumer>();
   /** The method name and first argument of every call. */
   readonly calls: (readonly [string, unknown])[] = [];
   /** One-time overrides, by method name. Each receives a function that makes the original call. */
   readonly instead = new Map<string, (call: () => Promise<never>) => Promise<unknown>>();
-  /** The methods of kafkajs have this name in their source, which tells them from a wrapper. */
-  readonly instrumentationEmitter = new EventEmitter();
   connections = 0;
-  /** Whether partition assigners get a cluster, as in kafkajs. */
-  offersCluster = false;
-  readonly cluster = new FakeCluster(this);
+  /** The topics' `cleanup.policy`. */
+  cleanupPolicy = 'delete';
   readonly brokers = new FakeBrokers(this);
+  readonly coordinator = new FakeCoordinator(this);
+  readonly [CREATE_CLUSTER] = (): BrokerFactory => this.coordinator.factory();
 
   constructor(clock: Clock) {
     this.clock = clock;
-  }
-
-  /** Lets group members send their own requests, as kafkajs does, and returns the brokers that answer them. */
-  offerCoordinator(): FakeCoordinator {
-    const coordinator = new FakeCoordinator(this);
-    this.offersCluster = true;
-    Object.assign(this.cluster, coordinator.factory());
-    return coordinator;
   }
 
   callsOf(name: string): unknown[] {
     return this.calls.filter(([called]) => called === name).map(([, argument]) => argument);
   }
 
-  membersOf(groupId: string): FakeConsumer[] {
-    return [...this.consumers].filter(({ config }) => config.groupId === groupId);
+  membersOf(groupId: string): string[] {
+    return [...this.coordinator.groupOf(groupId).members.keys()];
   }
 
   partitionsOf(topic: string): Partition[] {
@@ -72,7 +64,7 @@ export class FakeKafka implements Kafka.KafkaClient {
     this.topics.set(topic, [...(this.topics.get(topic) ?? []), ...added]);
   }
 
-  store(topic: string, messages: Readonly<Parameters<Kafka.KafkaProducer['send']>[0]['messages']>): void {
+  store(topic: string, messages: readonly OutgoingMessage[]): void {
     const partitions = this.partitionsOf(topic);
     for (const { partition, key, value, headers } of messages) {
       const [offset, timestamp] = [`${partitions[partition]!.end++}`, `${Math.floor(this.clock.wall())}`];
@@ -81,16 +73,13 @@ export class FakeKafka implements Kafka.KafkaClient {
   }
 
   admin(): Kafka.KafkaAdmin {
-    this.instrumentationEmitter.emit('admin');
     const each = <Result>(topic: string, answer: (log: Partition, partition: number) => Result) =>
       this.partitionsOf(topic).map((log, partition) => ({ partition, ...answer(log, partition) }));
     return this.connection<Kafka.KafkaAdmin>({
-      fetchTopicMetadata: async (options) => ({
-        topics: (options?.topics ?? [...this.topics.keys()]).map((name) => ({ name, partitions: each(name, () => 0) })),
+      fetchTopicMetadata: async () => ({
+        topics: Array.from(this.topics, ([name, partitions]) => ({ name, partitions })),
       }),
-      fetchTopicOffsets: async (topic) => each(topic, ({ start, end }) => ({ low: `${start}`, high: `${end}` })),
-      fetchTopicOffsetsByTimestamp: async (topic, time) =>
-        each(topic, (log) => ({ offset: log.messages.find((one) => +one.timestamp >= time)?.offset ?? `${log.end}` })),
+      describeConfigs: async () => ({ resources: [{ configEntries: [{ configValue: this.cleanupPolicy }] }] }),
       fetchOffsets: async ({ groupId, topics }) => [
         {
           partitions: each(topics[0]!, (_, at) => this.offsets.get(groupId)?.get(at) ?? { offset: '-1', metadata: '' }),
@@ -102,7 +91,9 @@ export class FakeKafka implements Kafka.KafkaClient {
       deleteTopicRecords: async ({ topic, partitions: [one] }) =>
         (this.partitionsOf(topic)[one!.partition]!.start = Number(one!.offset)),
       listGroups: async () => ({ groups: Array.from(this.offsets.keys(), (groupId) => ({ groupId })) }),
-      describeGroups: async ([id]) => ({ groups: [{ members: this.membersOf(id!) }] }),
+      describeGroups: async ([id]) => ({
+        groups: [{ members: this.membersOf(id!).map((memberId) => ({ memberId })) }],
+      }),
       deleteGroups: async ([id]) => {
         const type = this.membersOf(id!).length > 0 ? 'NON_EMPTY_GROUP' : 'GROUP_ID_NOT_FOUND';
         if (type === 'GROUP_ID_NOT_FOUND' && this.offsets.delete(id!)) return;
@@ -111,33 +102,22 @@ export class FakeKafka implements Kafka.KafkaClient {
     });
   }
 
-  producer(config: unknown): Kafka.KafkaProducer {
-    this.instrumentationEmitter.emit('producer');
-    this.calls.push(['producer', config]);
-    const send: Kafka.KafkaProducer['send'] = async ({ topic, messages }) => {
-      const partitions = this.partitionsOf(topic);
-      const used = [...new Set(messages.map(({ partition }) => partition))];
-      const answers = used.map((partition) => ({ partition, baseOffset: `${partitions[partition]!.end}` }));
-      this.store(topic, messages);
-      return answers;
-    };
-    return this.connection<Kafka.KafkaProducer>({ send });
+  consumer({
+    groupId,
+    partitionAssigners,
+  }: {
+    groupId: string;
+    partitionAssigners: ((given: object) => void)[];
+  }): void {
+    for (const create of partitionAssigners) create({ groupId, cluster: this[CREATE_CLUSTER]() });
   }
 
-  consumer(config: Config): Kafka.KafkaConsumer {
-    this.instrumentationEmitter.emit('consumer');
-    if (config.partitionAssigners !== undefined) {
-      if (this.offersCluster) (config.partitionAssigners[0] as (given: object) => void)({ cluster: this.cluster });
-      return {} as never;
-    }
-    return new FakeConsumer(this, config, `member-${this.calls.push(['consumer', config])}`).client;
-  }
-
-  connection<Client extends Kafka.KafkaConnection>(methods: Partial<Client>, onEnd = (): void => {}): Client {
+  // An arrow function, since `admin` is called on a view of the client, which must not get its own count.
+  readonly connection = <Client extends Kafka.KafkaConnection>(methods: Partial<Client>): Client => {
     let isConnected = false;
     const set = async (to: boolean): Promise<void> => {
       this.connections += Number(to) - Number(isConnected);
-      if (!(isConnected = to)) onEnd();
+      isConnected = to;
     };
     const all = { connect: () => set(true), disconnect: () => set(false), ...methods };
     const recorded = Object.entries(all as Record<string, (...values: unknown[]) => Promise<never>>).map(
@@ -152,83 +132,7 @@ export class FakeKafka implements Kafka.KafkaClient {
       ],
     );
     return Object.fromEntries(recorded) as Client;
-  }
-}
-
-class FakeConsumer {
-  readonly kafka: FakeKafka;
-  readonly config: Config;
-  readonly memberId: string;
-  readonly client: Kafka.KafkaConsumer;
-  /** Whether the consumer is cut off, so that heartbeats and fetches get no response. */
-  isCut = false;
-  readonly #events = new EventEmitter();
-  readonly #paused = new Set<number>();
-  readonly #positions = new Map<number, number>();
-  #topic = '';
-  #eachBatch!: Parameters<Kafka.KafkaConsumer['run']>[0]['eachBatch'];
-  #isRebalancing = false;
-
-  constructor(kafka: FakeKafka, config: Config, memberId: string) {
-    this.kafka = kafka;
-    this.config = config;
-    this.memberId = memberId;
-    const methods: Partial<Kafka.KafkaConsumer> = {
-      on: (event: string, listener) => this.#events.on(event, listener),
-      subscribe: async ({ topics }) => void (this.#topic = topics[0]!),
-      run: async ({ eachBatch }) => {
-        this.#eachBatch = eachBatch;
-        kafka.consumers.add(this);
-        this.assign([...kafka.partitionsOf(this.#topic).keys()]);
-        this.#tick();
-      },
-      seek: ({ partition, offset }) => void this.#positions.set(partition, Number(offset)),
-      pause: ([one]) => one!.partitions.forEach((partition) => this.#paused.add(partition)),
-      resume: ([one]) => one!.partitions.forEach((partition) => this.#paused.delete(partition)),
-      commitOffsets: async (partitions) => {
-        const offsets = kafka.offsets.get(config.groupId) ?? new Map<number, (typeof partitions)[0]>();
-        kafka.offsets.set(config.groupId, offsets.set(partitions[0]!.partition, partitions[0]!));
-        this.emit('commit_offsets', { topics: [{ partitions }] });
-      },
-    };
-    this.client = kafka.connection(methods, () => kafka.consumers.delete(this));
-  }
-
-  emit(event: string, payload: unknown = {}): void {
-    this.#isRebalancing = event === 'rebalancing' || (this.#isRebalancing && event !== 'group_join');
-    this.#events.emit(`consumer.${event}`, { payload });
-  }
-
-  assign(partitions: readonly number[]): void {
-    this.#positions.clear();
-    this.emit('group_join', { memberId: this.memberId, memberAssignment: { [this.#topic]: partitions } });
-  }
-
-  /** Delivers one batch of up to 500 offsets. Like kafkajs, resets an out-of-range offset to the start. */
-  deliver(partition: number, position: number): void {
-    const { start, end, messages: all } = this.kafka.partitionsOf(this.#topic)[partition]!;
-    const from = position < start || position > end ? start : position;
-    const next = Math.min(end, from + 500);
-    if (from === next) return;
-    const messages = all.filter(({ offset }) => from <= +offset && +offset < next);
-    if (messages.length > 0) void this.#eachBatch({ batch: { partition, messages } });
-    const [firstOffset, lastOffset] = [messages[0]?.offset ?? `${next - 1}`, `${next - 1}`];
-    this.#positions.set(partition, this.#positions.get(partition) === position ? next : this.#positionOf(partition));
-    this.emit('end_batch_process', { partition, firstOffset, lastOffset, highWatermark: `${end}` });
-  }
-
-  #positionOf(partition: number): number {
-    return this.#positions.get(partition) ?? 0;
-  }
-
-  #tick(): void {
-    if (!this.kafka.consumers.has(this)) return;
-    this.kafka.clock.after(100, () => this.#tick());
-    if (this.isCut || this.#isRebalancing) return;
-    this.emit('heartbeat');
-    for (const partition of this.kafka.topics.get(this.#topic)?.keys() ?? [])
-      if (!this.#paused.has(partition)) this.deliver(partition, this.#positionOf(partition));
-  }
+  };
 }
 
 /** kafkajs stringifies every value except a `Buffer` or `null`. */

@@ -27,8 +27,7 @@ async function join(world: World, { slow = false, ...options }: Partial<GroupMem
 
 function setUp({ kafka }: World, partitions = 2) {
   kafka.add('orders', partitions);
-  kafka.cluster.leaders = range(partitions).map(() => 1);
-  return kafka.offerCoordinator();
+  return kafka.coordinator;
 }
 
 describe('a rebalance of a Kafka group', () => {
@@ -50,12 +49,12 @@ describe('a rebalance of a Kafka group', () => {
   });
 
   test('aborts a run that outlasts `drainMs`, and keeps its member', async (world) => {
-    const coordinator = setUp(world);
+    setUp(world);
     const first = await join(world, { slow: true, drainMs: 3000 });
     const second = await join(world);
     await world.wait(4100);
     expect(first.runs[0]!.signal.reason).toMatchObject({ code: 'not-held' });
-    expect([first.held(), second.held(), [...coordinator.members.keys()]]).toEqual([
+    expect([first.held(), second.held(), world.kafka.membersOf('orders.g')]).toEqual([
       [0],
       [1],
       ['member-1', 'member-2'],
@@ -85,13 +84,13 @@ describe('a rebalance of a Kafka group', () => {
   });
 
   test('needs no timeout if a member closes while it waits to join', async (world) => {
-    const coordinator = setUp(world);
+    setUp(world);
     const first = await join(world, { slow: true });
     const closing = (await join(world)).close();
     await world.wait();
     for (const run of first.runs) run.finish();
     await closing;
-    expect([...coordinator.members.keys()]).toEqual(['member-1']);
+    expect(world.kafka.membersOf('orders.g')).toEqual(['member-1']);
   });
 
   test('turns no slow record into a dead letter, however often it happens', async (world) => {
@@ -109,7 +108,7 @@ describe('a rebalance of a Kafka group', () => {
   });
 });
 
-describe('a Kafka group member that sends its own requests', () => {
+describe('the session of a Kafka group member', () => {
   test('commits all its partitions in one request', async (world) => {
     setUp(world, 48);
     const { runs } = await join(world);
@@ -126,7 +125,7 @@ describe('a Kafka group member that sends its own requests', () => {
     await world.wait(3000);
     coordinator.isLoading = false;
     await committing;
-    expect([held(), runs.length, coordinator.generation]).toEqual([[0, 1], 2, 1]);
+    expect([held(), runs.length, coordinator.groupOf('orders.g').generation]).toEqual([[0, 1], 2, 1]);
   });
 
   test('keeps its partitions while commits wait for a slow replica', async (world) => {
@@ -168,7 +167,7 @@ describe('a Kafka group member that sends its own requests', () => {
     const { runs, held } = await join(world);
     coordinator.expel('member-1');
     await world.wait(1100);
-    expect([runs[0]!.signal.aborted, held(), [...coordinator.members.keys()]]).toEqual([true, [0, 1], ['member-2']]);
+    expect([runs[0]!.signal.aborted, held(), world.kafka.membersOf('orders.g')]).toEqual([true, [0, 1], ['member-2']]);
   });
 
   test('reports a refusal at once, and tries again', async (world) => {
@@ -191,7 +190,7 @@ describe('a Kafka group member that sends its own requests', () => {
     const member = await join(world);
     coordinator.moveTo(2);
     await member.close();
-    expect(coordinator.members.size).toBe(0);
+    expect(world.kafka.membersOf('orders.g')).toEqual([]);
   });
 
   for (const [author, expected] of [
@@ -208,16 +207,4 @@ describe('a Kafka group member that sends its own requests', () => {
       await world.wait(1100);
       expect(JSON.parse(runs[0]!.note!)).toEqual(expected);
     });
-});
-
-describe('a Kafka group member with a wrapped client', () => {
-  test('joins again if kafkajs abandons a join and continues its heartbeats', async (world) => {
-    const { runs, first, consumer } = await world.member();
-    consumer.emit('rebalancing');
-    first.finish();
-    consumer.emit('heartbeat');
-    await world.wait();
-    expect(runs.map(({ releasing }) => releasing.aborted)).toEqual([true, false]);
-    expect(world.errors).toMatchObject([{ code: 'unavailable' }]);
-  });
 });

@@ -130,6 +130,15 @@ if (isInstalled('kafka'))
       expect(await all(orders.read())).toEqual([]);
     });
 
+    for (const compression of ['gzip', 'snappy', 'lz4', 'zstd'] as const)
+      testAnywhere(`reads records that were appended with ${compression}`, async ({ mock, orders, expect }) => {
+        const records = ['a', 'b'].map((letter) => ({ key: 'a', data: letter.repeat(100_000) }));
+        await orders.status();
+        await using compressing = kafkaStreams({ kafka: mock.client(), compression });
+        await compressing.stream(orders.name).append(records);
+        expect(await all(orders.read())).toMatchObject(records);
+      });
+
     testAnywhere('follows a topic that a third-party producer also writes to', async ({ mock, orders, expect }) => {
       const producer = mock.client().producer({ createPartitioner: () => () => 0 });
       const reading = orders.read({ follow: true });

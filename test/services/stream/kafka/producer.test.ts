@@ -3,6 +3,7 @@ import { FinalError, type Stream } from '../../../../src/entries/stream.ts';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { range } from '../../jobs/world.ts';
+import { infoOf, recordOf } from '../samples.ts';
 import { test } from './engine-fixtures.ts';
 import { FakeKafka, protocolError } from './fake-kafka.ts';
 
@@ -15,7 +16,6 @@ const closed = () => Object.assign(new Error('closed'), { name: 'KafkaJSConnecti
 
 describe('a retried append on Kafka is stored once', () => {
   test('if the connection closes before the answer', async (world) => {
-    world.kafka.offerCoordinator();
     await world.append(1);
     world.kafka.brokers.loseAnswer('produce', closed());
     expect((await world.append(2)).position).toMatch(/:0\.2$/);
@@ -24,7 +24,7 @@ describe('a retried append on Kafka is stored once', () => {
   });
 
   test('if the leader freezes before the answer, and is replaced', async (world) => {
-    const coordinator = world.kafka.offerCoordinator();
+    const coordinator = world.kafka.coordinator;
     await world.append(1);
     world.kafka.brokers.loseAnswer('produce');
     const appending = world.append(2);
@@ -32,22 +32,20 @@ describe('a retried append on Kafka is stored once', () => {
     coordinator.frozen.add(1);
     await world.wait(11_000);
     world.kafka.brokers.live = [2, 3];
-    world.kafka.cluster.leaders = [2];
+    world.kafka.brokers.leaders = [2];
     await appending;
     expect(stored(world.kafka)).toEqual([1, 2]);
   });
 
   test('if its request also had a partition that failed', async (world) => {
-    world.kafka.offerCoordinator();
     world.kafka.add('orders', 2);
     await world.orders.status();
-    world.kafka.cluster.leaders = [1, 2]; // the producer still takes broker 1 for the leader of both
+    world.kafka.brokers.leaders = [1, 2]; // the producer still takes broker 1 for the leader of both
     await world.orders.append([...'ad'].map((key) => ({ key, data: key })));
     expect([stored(world.kafka, 0), stored(world.kafka, 1)]).toEqual([['a'], ['d']]);
   });
 
   test('if it is a dead letter whose first append timed out', async (world) => {
-    world.kafka.offerCoordinator();
     await world.append(1);
     world.kafka.brokers.slow.add(0);
     const { group } = world.orders.consume('g', () => Promise.reject(new FinalError('no')));
@@ -56,19 +54,11 @@ describe('a retried append on Kafka is stored once', () => {
     await group.untilCaughtUp();
     expect(stored(world.kafka, 0, 'orders.g.dead')).toEqual([1]);
   });
-
-  test('if the producer of a wrapped client gives up before it reaches the leader', async (world) => {
-    world.failOnce('send', closed());
-    await world.append(1);
-    await world.append(2);
-    expect(stored(world.kafka)).toEqual([1, 2]);
-  });
 });
 
 describe('the Kafka producer', () => {
   for (const pauseMs of [0, 120_000])
     test(`does not mistake new records for a batch that timed out ${pauseMs} ms earlier`, async (world) => {
-      world.kafka.offerCoordinator();
       world.kafka.brokers.slow.add(0);
       await expect(world.append(1)).rejects.toMatchObject({ code: 'timeout', outcome: 'unknown' });
       await world.wait(pauseMs);
@@ -78,29 +68,51 @@ describe('the Kafka producer', () => {
     });
 
   test('gets a new id when a leader has forgotten the old one', async (world) => {
-    world.kafka.offerCoordinator();
     await world.append(1);
     world.failOnce('produce', protocolError('UNKNOWN_PRODUCER_ID'));
     await world.append(2);
     expect([stored(world.kafka), world.kafka.callsOf('initProducerId').length]).toEqual([[1, 2], 2]);
   });
 
-  test("uses the client's producer if the cluster gives no id", async (world) => {
-    world.kafka.offerCoordinator();
-    world.failOnce('initProducerId', protocolError('CLUSTER_AUTHORIZATION_FAILED'));
-    await world.append(1);
-    expect([stored(world.kafka), world.kafka.callsOf('produce')]).toEqual([[1], []]);
+  for (const [error, code, remedy] of [
+    [
+      protocolError('CLUSTER_AUTHORIZATION_FAILED'),
+      'unauthorized',
+      /no producer id.*Write on the topic orders.*IdempotentWrite/,
+    ],
+    [
+      Object.assign(new Error('too old'), { name: 'KafkaJSServerDoesNotSupportApiKey' }),
+      'not-supported',
+      /no producer id.*idempotent/,
+    ],
+  ] as const)
+    test(`refuses an append with \`${code}\` until the cluster gives an id`, async (world) => {
+      world.failOnce('initProducerId', error);
+      await expect(world.append(1)).rejects.toMatchObject({
+        code,
+        outcome: 'failed',
+        message: expect.stringMatching(remedy),
+      });
+      await world.append(2);
+      expect(stored(world.kafka)).toEqual([2]);
+    });
+
+  test('waits for an id from a broker that has just started, even without the retries of `append`', async (world) => {
+    const { engine } = world.streams;
+    const info = await engine.open(infoOf(1));
+    world.failOnce('initProducerId', protocolError('GROUP_LOAD_IN_PROGRESS'));
+    expect(await engine.append(info, [{ partition: 0, expected: null, records: [recordOf('a')] }])).toMatchObject([
+      { added: 1 },
+    ]);
   });
 
   test('sends the partitions of one leader in one request', async ({ kafka, orders }) => {
-    kafka.offerCoordinator();
     kafka.add('orders', 3);
     await Promise.all(range(30).map((data) => orders.append({ key: `${data}`, data })));
     expect(kafka.callsOf('produce')).toMatchObject([{ topicData: [{ partitions: { length: 3 } }] }]);
   });
 
   test('goes on with other partitions while one is slow, and keeps the order of each', async (world) => {
-    world.kafka.offerCoordinator();
     world.kafka.add('orders', 2);
     world.kafka.brokers.slow.add(1);
     const slow = [];
@@ -115,9 +127,8 @@ describe('the Kafka producer', () => {
   });
 
   test("does not fail the calls of one partition with another partition's error", async (world) => {
-    world.kafka.offerCoordinator();
     world.kafka.add('orders', 2);
-    world.kafka.cluster.leaders = [1, 2];
+    world.kafka.brokers.leaders = [1, 2];
     world.kafka.brokers.slow.add(1);
     world.failOnce('produce', protocolError('TOPIC_AUTHORIZATION_FAILED'));
     const [first, second] = [...'ad'].map((key) => world.orders.append({ key, data: key }));
@@ -127,7 +138,6 @@ describe('the Kafka producer', () => {
   });
 
   test('fails only the call with a record that the topic refuses', async ({ kafka, orders }) => {
-    kafka.offerCoordinator();
     kafka.add('orders', 2);
     kafka.brokers.compacted.add('orders');
     const calls = range(9).map((data) => orders.append(data === 4 ? { data } : { key: 'ad'[data % 2]!, data }));
@@ -138,14 +148,12 @@ describe('the Kafka producer', () => {
 });
 
 describe('the option `compression`', () => {
-  for (const request of ['produce', 'send'])
-    test(`sets the codec of \`${request}\`, and is off by default`, async (world) => {
-      if (request === 'produce') world.kafka.offerCoordinator();
-      await world.append(1);
-      await world.open({ compression: 'gzip' }).stream('orders').append({ data: 2 });
-      const requests = world.kafka.callsOf(request) as { compression?: number }[];
-      expect(requests.map(({ compression = 0 }) => compression)).toEqual([0, 1]);
-    });
+  test('sets the codec of a request, and is off by default', async (world) => {
+    await world.append(1);
+    await world.open({ compression: 'gzip' }).stream('orders').append({ data: 2 });
+    const requests = world.kafka.callsOf('produce') as { compression?: number }[];
+    expect(requests.map(({ compression = 0 }) => compression)).toEqual([0, 1]);
+  });
 
   it('refuses an unknown codec', () => {
     const kafka = new FakeKafka(new VirtualClock());

@@ -1,7 +1,7 @@
 import kafkajs from 'kafkajs';
 import { describe, expect, it } from 'vitest';
 import type { StreamInfo } from '../../../../src/entries/stream.ts';
-import type { KafkaMessage } from '../../../../src/entries/stream/kafka.ts';
+import type { KafkaMessage } from '../../../../src/services/stream/kafka/messages.ts';
 import { murmur2, partitionOf, toStored } from '../../../../src/services/stream/kafka/record.ts';
 import { toRecord } from '../../../../src/services/stream/record.ts';
 

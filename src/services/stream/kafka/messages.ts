@@ -1,11 +1,12 @@
-/**
- * Access to the internal broker connections of kafkajs, so that a partition can be fetched without joining a consumer
- * group.
- */
-import type { KafkaClient, KafkaMessage, KafkaProducer } from './client.ts';
+/** The requests and responses of a kafkajs `Broker` that carry records. */
 
 /** A record as a broker sends it. Records in old message formats have no `batchContext`. */
-interface RawMessage extends KafkaMessage {
+export interface KafkaMessage {
+  readonly offset: string;
+  readonly timestamp: string;
+  readonly key: Uint8Array | null;
+  readonly value: Uint8Array | null;
+  readonly headers?: Readonly<Record<string, Uint8Array | string | (Uint8Array | string)[] | undefined>> | undefined;
   readonly isControlRecord?: boolean;
   readonly batchContext?: {
     readonly firstOffset: string;
@@ -21,13 +22,13 @@ export interface FetchedPartition {
   readonly highWatermark: string;
   /** Where the first open transaction begins, or else the high watermark. */
   readonly lastStableOffset?: string;
-  readonly messages: readonly RawMessage[];
+  readonly messages: readonly KafkaMessage[];
   readonly abortedTransactions?: readonly { readonly producerId: string; readonly firstOffset: string }[];
 }
 
 type PerPartition<Fields> = { topic: string; partitions: ({ partition: number } & Fields)[] }[];
 
-/** The part of kafkajs's `Broker` that is used. */
+/** The part of kafkajs's `Broker` that reads. */
 export interface Broker {
   fetch(request: {
     isolationLevel: number;
@@ -37,10 +38,16 @@ export interface Broker {
   listOffsets(request: {
     isolationLevel: number;
     topics: PerPartition<{ timestamp: number }>;
-  }): Promise<{ responses: { partitions: { partition?: number; offset: string }[] }[] }>;
+  }): Promise<{ responses: { partitions: { partition: number; offset: string }[] }[] }>;
 }
 
-export type OutgoingMessage = Parameters<KafkaProducer['send']>[0]['messages'][number];
+/** A record to append. Bytes must be in a `Buffer`. A header's value may also be an array. */
+export interface OutgoingMessage {
+  readonly partition: number;
+  readonly key: Uint8Array | string | null;
+  readonly value: Uint8Array | string | null;
+  readonly headers: NonNullable<KafkaMessage['headers']>;
+}
 
 /** The part of kafkajs's `Broker` that appends. */
 export interface ProducingBroker {
@@ -55,46 +62,8 @@ export interface ProducingBroker {
 }
 
 export interface Metadata {
-  readonly brokers?: readonly { nodeId: number; host: string; port: number }[];
+  readonly brokers: readonly { nodeId: number; host: string; port: number }[];
   readonly topicMetadata: readonly { partitionMetadata: { partitionId: number; leader: number }[] }[];
-}
-
-/** The part of kafkajs's `Cluster` that is used. */
-export interface Cluster {
-  connect(): Promise<void>;
-  disconnect(): Promise<void>;
-  getNodeIds(): string[];
-  findBroker(node: { nodeId: string }): Promise<Broker>;
-  /** `null` if all brokers answer with an error. */
-  metadata(request: { topics: string[]; except?: string }): Promise<Metadata | null>;
-}
-
-/**
- * Returns kafkajs's internal connection pool (`Cluster`), or `null` if the client does not expose one. kafkajs passes
- * the pool to the partition assigners of a new consumer, so this creates a consumer only to capture it, and never
- * starts that consumer.
- */
-export function clusterOf(kafka: KafkaClient): Cluster | null {
-  let found: Cluster | null = null;
-  kafka.consumer({
-    groupId: 'quorate',
-    allowAutoTopicCreation: false,
-    metadataMaxAge: 0,
-    retry: { retries: 2, initialRetryTime: 10, restartOnFailure: async () => false },
-    partitionAssigners: [({ cluster }: { cluster?: Cluster }) => void (found = cluster ?? null)],
-  });
-  return found;
-}
-
-/**
- * Whether the program or a tracing library has replaced a method of kafkajs. Such a wrapper may add headers or rename
- * groups, so requests must go through it.
- *
- * Compatibility: 1.0.0 called these methods, so its programs declare no wrapper. Only the source text reveals a patched
- * prototype; minifiers keep this key.
- */
-export function isWrapped(kafka: KafkaClient, method: keyof KafkaClient): boolean {
-  return !Function.prototype.toString.call(Reflect.get(kafka, method)).includes('instrumentationEmitter');
 }
 
 /** Returns the committed records from an offset on, without transaction markers and aborted records. */
