@@ -133,10 +133,6 @@ function splitSnappyBlocks(bytes: Buffer): Buffer[] {
 
 /** A snappy block starts with its decompressed length, as a varint of up to five bytes. */
 function declaredLengthOf(block: Buffer): number {
-  let length = 0;
-  for (const [index, byte] of block.subarray(0, 5).entries()) {
-    length += (byte & 0x7f) * 2 ** (7 * index);
-    if (byte < 0x80) break;
-  }
-  return length;
+  const size = block.subarray(0, 5).findIndex((byte) => byte < 0x80) + 1;
+  return block.subarray(0, size).reduceRight((length, byte) => length * 0x80 + (byte & 0x7f), 0);
 }
