@@ -76,6 +76,7 @@ export default {
       'PlainParts',
       'PlainTest',
       'UnlessBuffer',
+      'UnlessMethods',
     ],
     // of the machines of quorate/transaction/commit
     ...['Prepare', 'Voted', 'Begin', 'PromiseReply', 'Propose', 'AcceptedReply', 'Refused', 'End', 'Ended', 'Forget'],
