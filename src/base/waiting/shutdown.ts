@@ -204,7 +204,9 @@ async function runHook({ stop, report }: StopHook): Promise<true> {
  * have stopped.
  */
 function ignoreClosed(error: unknown): void {
-  if (!isQuorateError(error, 'closed') && process.listenerCount('uncaughtException') === 1) throw error;
+  const { cause } = Object(error) as Error; // Node.js wraps a signal's reason in an `AbortError`
+  const isClosed = isQuorateError(error, 'closed') || isQuorateError(cause, 'closed');
+  if (!isClosed && process.listenerCount('uncaughtException') === 1) throw error;
 }
 
 /**

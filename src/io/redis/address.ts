@@ -43,7 +43,7 @@ export type RedisCredentials = Omit<RedisAccess, 'url'>;
 
 const MULTI_HOST_URL = /^(rediss?)\+(sentinel|cluster):\/\/([^/?#]*@)?([^/?#@]+)(\/[^?#@]*)?(?:\?([^#]*))?$/;
 /** How other clients turn on TLS. `ioredis` ignores `ssl`, and sentinels get no parameters. */
-const TLS_FLAG = /(?<=[?&])(ssl|tls)=(true|1)(&|$)/i;
+const TLS_FLAG = /(?<=[?&])((ssl|tls)=(true|1)|ssl_cert_reqs=(cert_)?required)(&|$)/i;
 const HOST = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i;
 const PATHS = { sentinel: /^\/([^/]+)(\/\d+)?\/?$/, cluster: /^(?:\/0?)?$/ };
 const PORTS = { sentinel: 26_379, cluster: 6379 };

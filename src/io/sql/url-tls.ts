@@ -30,7 +30,7 @@ type Parameters = Readonly<Record<string, string | undefined>>;
 const TLS_PARAMETERS =
   /^(ssl(mode|accept|rootcert|ca|cert|key)?|(use|require)ssl|uselibpqcompat|tls|(ca|cert|key)file)$/;
 /** The verification flags of PyMySQL and JDBC, after {@link normalize}. */
-const VERIFICATION_FLAGS = /^(sslverify(cert|identity)|verifyservercertificate)$/;
+const VERIFICATION_FLAGS = /^(sslverify(cert|identity)|sslcheckhostname|verifyservercertificate)$/;
 
 /** Parameters of libpq that no driver enforces. */
 const NEVER_ENFORCED = /^(gssencmode=require|(requirepeer|sslcrl|sslcrldir)=.+)$/;
@@ -95,7 +95,9 @@ export function readUrlTls(rawUrl: string, tls: EngineTls | null): SecuredUrl {
 export function forcesVerification(url: string): boolean {
   const { sslmode, ssl, tls, sslaccept, sslrootcert, ...others } = normalizedParametersOf(url);
   const isStrict = sslaccept === 'strict' && isOn([sslmode, ssl, tls, 'true'].find(Boolean));
-  const hasParameter = ['cafile', 'certfile', 'keyfile', 'sslverifyidentity'].some((name) => isOn(others[name]));
+  const hasParameter = ['cafile', 'certfile', 'keyfile', 'sslverifyidentity', 'sslcheckhostname'].some((name) =>
+    isOn(others[name]),
+  );
   return isStrict || tls === 'true' || sslrootcert === 'system' || hasParameter;
 }
 

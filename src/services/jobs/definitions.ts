@@ -42,7 +42,11 @@ export class QueueDefinitions {
   /** Records a call of `Jobs.queue`, and returns a function that gives the current rules of its `Queue`. */
   define(own: QueueRules, options: QueueOptions): () => QueueRules {
     const given = WORKER_OPTIONS.filter((name) => options[name] !== undefined);
-    if (given.length === 0) return this.#follow(own, options.maxJobs !== undefined);
+    const hasMaxJobs = options.maxJobs !== undefined;
+    if (given.length === 0) {
+      if (hasMaxJobs) this.#usageOf(own.name).definition ??= own;
+      return this.#follow(own, hasMaxJobs);
+    }
     const usage = this.#usageOf(own.name);
     usage.definition = own;
     for (const name of given) usage.lastValues.set(name, stringify(own[name]));

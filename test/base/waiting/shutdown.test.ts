@@ -139,6 +139,7 @@ describe('a process without a signal handler of its own', () => {
     stopOnSignals(stopSlowly);
     terminate();
     expect(events.emit('uncaughtException', new ClosedError('the queue'))).toBe(true);
+    expect(events.emit('uncaughtException', new Error('aborted', { cause: new ClosedError('the lock') }))).toBe(true);
     expect(() => events.emit('uncaughtException', new Error('a bug'))).toThrow('a bug');
   });
 

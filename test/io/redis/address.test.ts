@@ -35,6 +35,7 @@ describe('Redis address parsing', () => {
 
 it.each([
   ['redis://a:1?ssl=true', 'rediss://a:1?'],
+  ['redis://a:1?ssl_cert_reqs=required', 'rediss://a:1?'],
   ['redis://a:1?tls=true&family=4', 'rediss://a:1?family=4'],
   ['redis://a:1?ssl=false', 'redis://a:1?ssl=false'],
   ['redis+cluster://a:1?ssl=True', 'rediss://a:1?'],

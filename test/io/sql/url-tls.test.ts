@@ -40,6 +40,7 @@ it.each([
   ['sslmode=require&uselibpqcompat=true', 'encrypted', 'encrypted'],
   ['sslmode=require&sslaccept=accept_invalid_certs', 'encrypted', 'encrypted'],
   ['ssl_verify_identity=true', 'full', 'full'],
+  ['ssl_check_hostname=true', 'full', 'full'],
   ['ssl_ca=@A&ssl_verify_identity=1', 'full', 'full'],
   ['ssl_verify_cert=True', 'full', 'full'],
   ['ssl_ca=@A&ssl_verify_cert=true', 'ca', 'ca'],

@@ -101,6 +101,23 @@ describe.runIf(isInstalled('postgres'))('an app on PostgreSQL', () => {
     await expect(open(postgresDatabase(pool))).rejects.toThrow('has switched the connection to acme');
   });
 
+  it('opens on a switched connection that has the only copy of its tables on the path', async () => {
+    await createInPublic();
+    const pool = poolOf('shop', 1);
+    await pool.query(`${schema('acme')} SET search_path = acme, public`);
+    expect(await touchAllParts(postgresDatabase(pool))).toBe(5);
+  });
+
+  it("keeps a consumer's positions in its own schema when a connection is switched later", async () => {
+    const pool = poolOf('shop', 1);
+    await using app = await open(postgresDatabase(pool));
+    await pool.query(`${schema('acme')} SET search_path = acme`);
+    const sales = app.streams.stream('sales', { partitions: 1 });
+    await sales.append({ data: 1 });
+    await sales.consume('g', () => {}, { database: app.database! }).group.untilCaughtUp();
+    expect(await schemasWithTables()).toEqual(['quorate']);
+  });
+
   it('shares its jobs with `sqlJobs`, and its locks with `connectPostgres`', async () => {
     const database = postgresDatabase(poolOf('shop'));
     await touchAllParts(database);

@@ -28,6 +28,13 @@ it.each([
   await expect(world.end(queue.add(0))).rejects.toMatchObject({ code: 'queue-full' });
 });
 
+it('a queue without options uses a `maxJobs` that was given alone', async () => {
+  const world = new World();
+  const jobs = world.open();
+  await world.end(jobs.queue('q', { maxJobs: 1 }).add(0));
+  await expect(world.end(jobs.queue('q').add(0))).rejects.toMatchObject({ code: 'queue-full' });
+});
+
 it('a queue does not take the schema of another definition', async () => {
   const world = new World();
   const jobs = world.open();

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
 import { PositionTable } from '../../../src/services/stream/groups/position-table.ts';
-import { createPositionTable, namedSchemas } from '../../../src/services/stream/groups/rules.ts';
+import { createPositionTable, appSchemas } from '../../../src/services/stream/groups/rules.ts';
 
 const NEW = { offset: null, isCopy: false, seek: null, requireValid() {} };
 const CLAIM = { name: 'p', owner: 'a' };
@@ -132,7 +132,7 @@ it("a position table in the app's schema keeps its name when it is prepared agai
 
 it("the app's schema applies only to position tables in the app's database", async () => {
   const [engine, { database }] = [{}, await openInSchema()];
-  namedSchemas.set(engine, { database, qualifier: 'app.' });
+  appSchemas.set(engine, { database, qualifier: 'app.' });
   const tables = [database, open().database].map((database) => createPositionTable({ database, table: 't' }, engine)!);
   for (const table of tables) await table.prepare('s/g/0');
   expect(tables.map(({ name }) => name)).toEqual(['app.t', 't']);

@@ -160,7 +160,8 @@ async function scanSchemas(query: Query, naming: TableNaming): Promise<SchemaSca
   const main = (schema === undefined ? existing : first) ?? (isForAppSchema && appSchema?.writable ? appSchema : first);
   if (main === undefined) throw missingSchemaError(schema);
   // A table of `SqlRateLimiter` alone does not decide where the app is.
-  const schemaOf = (part: AppPartName): AppSchema => (part === 'limits' ? main : (find(part) ?? main));
+  const schemaOf = (part: AppPartName): AppSchema =>
+    part !== 'limits' && all.some((each) => has(each, part)) ? (find(part) ?? main) : main;
 
   const others = all.filter((each) => each !== main && hasApp(each));
   const storeSchema = schemaNamed(prefix)?.store === true ? schemaNamed(prefix) : undefined;

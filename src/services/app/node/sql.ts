@@ -13,7 +13,7 @@ import { postgresStoreOn } from '../../coordination/postgres/connect.ts';
 import { sqlStoreOn } from '../../coordination/sql/sql-store.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
 import { SqlJobs } from '../../jobs/sql/sql-jobs.ts';
-import { namedSchemas } from '../../stream/groups/rules.ts';
+import { appSchemas } from '../../stream/groups/rules.ts';
 import { SqlStreams } from '../../stream/sql/sql-streams.ts';
 import { TransactionTable } from '../../transaction/store/table.ts';
 import { COMMON_KEYS, type AppEngine } from '../app.ts';
@@ -80,8 +80,8 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
     const jobs = new SqlJobs(poolFor('jobs'), { ...engineOptions, prefix: tables.jobs });
     const streams = new SqlStreams(poolFor('streams'), { ...engineOptions, prefix: tables.streams });
     const { forUser = database } = pool;
-    if (naming.schema !== undefined)
-      namedSchemas.set(streams.engine, { database: forUser, qualifier: qualifierIn(database.dialect, naming.schema) });
+    const qualifier = qualifierIn(database.dialect, naming.schema ?? schemaOf('streams'));
+    if (qualifier !== '') appSchemas.set(streams.engine, { database: forUser, qualifier });
     // Saga calls get their own share of the pool's connections, so that they do not compete with jobs and streams.
     const routes = { calls: withSeparateShare(database, Math.max(1, size - shareOf(size))), renewals: database };
     // The saga store uses the handle exposed as `app.database`, so that an `inDatabase` step and the record of its

@@ -19,10 +19,11 @@ export async function dial(
   login: Login,
   { tls: tlsOption, callTimeoutMs, random }: ServerSettings,
 ): Promise<Transport.NatsConnection> {
-  // The client ignores the scheme, and would send the login in plain text to a server that offers no TLS.
-  const tls = tlsOption ?? (servers.some((server) => /^tls:\/\//i.test(server)) ? {} : null);
+  // The client ignores the scheme and the query, and would send the login in plain text to a server that offers no TLS.
+  const tls =
+    tlsOption ?? (servers.some((server) => /^tls:\/\/|[?&](tls|ssl)=(true|1)(&|$)/i.test(server)) ? {} : null);
   const options = {
-    servers: [...servers],
+    servers: servers.map((server) => server.replace(/\/?\?.*/, '')),
     ...login,
     ...(tls !== null && { tls: withIdentityCheck(tls, servers) as Transport.TlsOptions }),
     timeout: callTimeoutMs,

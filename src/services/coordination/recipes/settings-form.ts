@@ -3,17 +3,21 @@
  * schema parser, may convert its input or fill in defaults, and it runs again in every reader. The form is chosen so
  * that readers get the same result from `check` as the writer did.
  */
+import { parseStored, stringifyStored } from '../../../base/codec/stored-json.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { isDate } from '../../../base/core/date.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
 import { findJsonChange } from '../../../base/core/json-loss.ts';
 
-/** Simulates a reader: sends a value through JSON and `check`. Returns `undefined` if `check` throws. */
+/**
+ * Simulates a reader: sends a value through JSON and `check`, which gets dates as strings if it accepts that. Returns
+ * `undefined` if `check` throws.
+ */
 type RoundTrip = (form: unknown) => unknown;
 type Path = readonly string[];
 
 /** Returns a value's JSON, or `undefined` if it has none. */
-const jsonOf = (value: unknown): string | undefined => tryOrUndefined(() => JSON.stringify(value));
+const jsonOf = (value: unknown): string | undefined => tryOrUndefined(() => stringifyStored(value));
 
 /**
  * Checks a value, and returns the result with the form to store. That form is the result itself if a second check
@@ -28,12 +32,14 @@ export function checkForStorage<Value>(
   const inputJson = jsonOf(value); // before `check`, which may change it in place
   const checked = check(value);
   if (inputJson === undefined || inputJson === jsonOf(checked)) return { checked, stored: checked };
-  const read: RoundTrip = (form) => tryOrUndefined(() => check(JSON.parse(JSON.stringify(form))));
+  const read: RoundTrip = (form) =>
+    tryOrUndefined(() => check(JSON.parse(JSON.stringify(form)))) ??
+    tryOrUndefined(() => check(parseStored(stringifyStored(form))));
   // The comparisons throw for a circular result.
   const isStable = tryOrUndefined(() => survivesJson(checked) && isSame(read(checked), checked));
-  if (isStable === true || read(JSON.parse(inputJson)) === undefined) return { checked, stored: checked };
-  const completed = tryOrUndefined(() => addGeneratedDefaults(JSON.parse(inputJson), checked, read));
-  return { checked, stored: (completed ?? JSON.parse(inputJson)) as Value };
+  if (isStable === true || read(parseStored(inputJson)) === undefined) return { checked, stored: checked };
+  const completed = tryOrUndefined(() => addGeneratedDefaults(parseStored(inputJson), checked, read));
+  return { checked, stored: (completed ?? parseStored(inputJson)) as Value };
 }
 
 /** Whether `check` gives readers the writer's result from the plain JSON of the stored form. */
@@ -81,7 +87,7 @@ function generatedPaths(input: unknown, first: unknown, second: unknown, path: P
 /** Adds each generated default to the input, unless a reader's `check` would convert or refuse it. */
 function addGeneratedDefaults(input: unknown, checked: unknown, read: RoundTrip): unknown {
   const tryAdd = (form: unknown, paths: readonly Path[]): unknown => {
-    const copy: unknown = JSON.parse(JSON.stringify(form));
+    const copy = parseStored(stringifyStored(form));
     for (const path of paths)
       Reflect.set(fieldAt(copy, path.slice(0, -1)) as object, path.at(-1)!, fieldAt(checked, path));
     const result = read(copy);

@@ -1,3 +1,4 @@
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { stringifyStored, withDatesAsStrings } from '../../../base/codec/stored-json.ts';
 import { copyData } from '../../../base/core/copy-data.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
@@ -177,16 +178,20 @@ export class Settings<Value> {
   /** Parses, validates and caches stored settings. @throws MalformedError; any error of `check` */
   #parseAndCache(text: string): SettingsVersion<Value> {
     const { value, omitted, ...version } = parseVersion({ key: this.#key, text });
-    const accepted = { ...version, value: this.#complete(this.#check(value), omitted) };
+    const accepted = { ...version, value: this.#checkAndComplete(value, omitted) };
     if (omitted === undefined && !this.#hasCheck) this.#warnOfMissing(value);
     this.#lastValidText = text;
     this.#lastSeen.save(text);
     return accepted;
   }
 
-  /** Adds the fields of `initial` that the writer did not know. */
-  #complete(checked: Value, omitted: StoredVersion['omitted']): Value {
-    return omitted === undefined ? checked : fillNewFields(this.#initialVersion.value, checked, omitted);
+  /** Checks stored settings, and adds the fields of `initial` that their writer did not know. */
+  #checkAndComplete(value: unknown, omitted: StoredVersion['omitted']): Value {
+    if (omitted === undefined) return this.#check(value);
+    const completed = fillNewFields(this.#initial, copyData(value), omitted);
+    // The defaults of `check` come first. If it requires a new field, it gets that of `initial`.
+    const checked = tryOrUndefined(() => this.#check(value)) ?? this.#check(completed);
+    return fillNewFields(this.#initialVersion.value, checked, omitted);
   }
 
   /** Stored format: a version without `omitted` does not say whether a missing field is new or deleted. */
@@ -303,7 +308,7 @@ export class Settings<Value> {
     if (version === 0) return this.set(this.#initial, setOptions);
     // Store the old value unchanged, since `check` may strip the fields of a newer release.
     const { value: stored, omitted } = await this.#readOldVersion(version, { signal });
-    const value = this.#complete(this.#check(structuredClone(stored)), omitted);
+    const value = this.#checkAndComplete(structuredClone(stored), omitted);
     const written = this.#set(stored, () => omitted, setOptions, { signal });
     return { ...(await holdProcessUntil(this.#store.clock, written)), value };
   }

@@ -79,7 +79,7 @@ export class PositionTable {
   readonly #qualifier: string | undefined;
 
   /**
-   * @param qualifier - the prefix of the app's schema, if the user named one
+   * @param qualifier - the prefix of the app's schema
    * @throws InvalidOptionError
    */
   constructor(database: Database, name: string, { log }: LogOptions = {}, qualifier?: string) {
@@ -234,7 +234,7 @@ export class PositionTable {
   async #locate(row: string): Promise<{ readonly qualifier: string; readonly name: string }> {
     const name = await this.#tableFor(row);
     const isFixed = name.includes('.') || this.database.dialect === 'sqlite';
-    return { name, qualifier: isFixed ? '' : (await locateTable(scopeToCall(this.database), name)).qualifier };
+    return { name, qualifier: isFixed ? '' : (await locateTable(this.database, name)).qualifier };
   }
 
   /**

@@ -142,11 +142,11 @@ export interface GroupOptions {
   readonly table?: string;
 }
 
-/** For the stream engine of each app with a named schema: the app's database, and the schema prefix for table names. */
-export const namedSchemas = /* @__PURE__ */ sharedWeakMap<
+/** For the stream engine of each app on a database server: the app's database, and the schema prefix for table names. */
+export const appSchemas = /* @__PURE__ */ sharedWeakMap<
   object,
   { readonly database: Database; readonly qualifier: string }
->('namedSchemas');
+>('appSchemas');
 
 /**
  * Creates the position table accessor for exactly-once handling, if the options name a database.
@@ -157,7 +157,7 @@ export function createPositionTable(options: GroupOptions & LogOptions, engine?:
   const { table = 'quorate_stream_positions' } = options;
   // `database: undefined` must not silently disable exactly-once.
   const hasDatabase = 'database' in options || 'table' in options;
-  const app = engine && namedSchemas.get(engine);
+  const app = engine && appSchemas.get(engine);
   const qualifier = app?.database === options.database && !table.includes('.') ? app?.qualifier : undefined;
   return hasDatabase ? new PositionTable(options.database!, table, options, qualifier) : undefined;
 }

@@ -87,9 +87,9 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
     await guarded.stop();
   });
 
-  it.concurrent('refuses a server without TLS at a `tls://` address', async () => {
+  it.concurrent.each(['tls://HOST', 'nats://HOST?tls=true'])('refuses a server without TLS at %s', async (address) => {
     const plain = await startNats();
-    const opening = open({ servers: `tls://127.0.0.1:${plain.port}` }).finally(() => plain.stop());
+    const opening = open({ servers: address.replace('HOST', `127.0.0.1:${plain.port}`) }).finally(() => plain.stop());
     await expect(opening).rejects.toMatchObject({ code: 'wrong-server' });
   });
 

@@ -93,3 +93,23 @@ it.each([
   await open().set({ until: new Date(0) });
   expect((await open().get()).value).toEqual({ until: new Date(0) });
 });
+
+it('a check that requires a date converts another field only once', async () => {
+  await using store = memoryStore();
+  const schema = z.object({ until: z.date(), price: z.number().transform((euros) => 100 * euros) });
+  const initial = { until: new Date(0), price: 0 };
+  const settings = new Settings(store, 'shop', { initial, check: (value) => schema.parse(value) });
+  await settings.set({ until: new Date(1), price: 5 });
+  expect((await settings.get()).value).toEqual({ until: new Date(1), price: 500 });
+});
+
+it('a field that a release adds to `initial` and requires in `check` has its initial value', async () => {
+  await using store = memoryStore();
+  await new Settings(store, 'shop', { initial: { price: 0 } }).set({ price: 5 });
+  const schema = z.object({ price: z.number(), fee: z.number() });
+  const settings = new Settings(store, 'shop', {
+    initial: { price: 0, fee: 1 },
+    check: (value) => schema.parse(value),
+  });
+  expect((await settings.get()).value).toEqual({ price: 5, fee: 1 });
+});

@@ -51,7 +51,6 @@ const many = <Job>(length: number, job: (at: number) => Job): Job[] => Array.fro
 
 describe.runIf(isInstalled('redis'))('the Redis job engine', () => {
   it.each([
-    [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy allkeys-lru'], [/allkeys-lru/]],
     [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy volatile-lru'], []],
     [['rename-command CONFIG ""'], [/appendonly no/]],
   ])('with the server settings %j, logs warnings that match %s', async (config, patterns) => {
@@ -59,6 +58,11 @@ describe.runIf(isInstalled('redis'))('the Redis job engine', () => {
     const warnings: string[] = [];
     await open(url, { log: (_level, message) => void warnings.push(message) });
     expect(warnings).toEqual(patterns.map((pattern): unknown => expect.stringMatching(pattern)));
+  });
+
+  it('refuses new jobs on a server that may evict them', async () => {
+    const { url } = await start('appendonly yes', 'maxmemory 100mb', 'maxmemory-policy allkeys-lru');
+    await expect((await open(url)).queue('q').add(1)).rejects.toMatchObject({ code: 'wrong-server' });
   });
 
   it('connects without permission to run INFO or CONFIG', async () => {

@@ -67,7 +67,6 @@ async function startConsumer(url: string): Promise<() => Promise<void>> {
 
 describe.runIf(isInstalled('redis'))('streams on Redis', () => {
   it.each([
-    [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy allkeys-lru'], [/allkeys-lru/]],
     [['appendonly yes', 'maxmemory 100mb', 'maxmemory-policy volatile-lru'], []],
     [['rename-command CONFIG ""'], [/appendonly no/]],
   ])('with server config %j, logs the warnings %s', async (config, patterns) => {
@@ -75,6 +74,11 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     const warnings: string[] = [];
     await open(url, { log: (_level, message) => void warnings.push(message) });
     expect(warnings).toEqual(patterns.map((pattern): unknown => expect.stringMatching(pattern)));
+  });
+
+  it('refuses new records on a server that may evict them', async () => {
+    const { stream } = await start({}, 'appendonly yes', 'maxmemory 100mb', 'maxmemory-policy allkeys-lru');
+    await expect(stream.append({ data: 1 })).rejects.toMatchObject({ code: 'wrong-server' });
   });
 
   it('stores records in the layout that the guide documents', async () => {
