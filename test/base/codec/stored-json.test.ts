@@ -53,3 +53,8 @@ it.each([
 ])('refuses %s, and names its path', (problem, part) => {
   expect(() => checkStorable('the input', { at, list: [part] })).toThrow(new RegExp(`${problem}.*at list\\[0\\]`));
 });
+
+it('a date that a schema rejects is reported with its own issue, and not as a string', async () => {
+  const { issues } = await validateStored(z.date().min(new Date('2030-01-01')), at);
+  expect(issues).toMatchObject([{ code: 'too_small' }]);
+});

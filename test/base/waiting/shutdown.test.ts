@@ -2,6 +2,7 @@ import { EventEmitter } from 'node:events';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClosedError, systemClock } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
+import { closeOnSignals } from '../../../src/base/waiting/close-on-signals.ts';
 import type * as Shutdown from '../../../src/base/waiting/shutdown.ts';
 import { addWork, closeAfterDrain, resetWork } from '../../../src/base/waiting/work.ts';
 import { catchWarnings } from '../../support/warnings.ts';
@@ -243,4 +244,27 @@ describe('a part that stops by default', () => {
     terminate();
     expect([await exitsWithin(1), stop.mock.calls.length]).toEqual([true, 1]);
   });
+});
+
+it('parts that stop by default do so in reverse order of registration', async () => {
+  const { stopBeforeDefaultExit, terminate, exitsWithin } = await mockProcess();
+  const stopped: string[] = [];
+  for (const name of ['store', 'jobs']) stopBeforeDefaultExit(() => stopped.push(name), { timeoutMs: 5000 });
+  terminate();
+  await exitsWithin(1);
+  expect(stopped).toEqual(['jobs', 'store']);
+});
+
+it.each([
+  [{}, 0],
+  [{ stopOnSignals: true }, 1],
+])('if the program handles SIGTERM, a part with the options %j is closed %i times', async (options, closes) => {
+  const { stopOnSignals, events, terminate, exitsWithin } = await mockProcess();
+  const close = vi.fn(async () => {});
+  events.on('SIGTERM', () => {});
+  stopOnSignals(() => {}); // the part registers with the listener of this copy of the module
+  closeOnSignals({ close }, options);
+  terminate();
+  await exitsWithin(1000);
+  expect(close).toHaveBeenCalledTimes(closes);
 });

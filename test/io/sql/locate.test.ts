@@ -132,3 +132,8 @@ it.each([
 it('`readPostgresUrl` rejects a schema name that would need escaping', () => {
   expect(() => readPostgresUrl('postgres://a/db?schema=a"b')).toThrow(/schema in the url/);
 });
+
+it("`locate` refuses tables in a later schema of a role's search path for one database", async () => {
+  const catalog = catalogOf('database user', 'staging public*');
+  expect(await schemaOrRefusal(locate(mockDatabase('postgres').database, async () => catalog, 'jobs'))).toBe('refused');
+});

@@ -1,10 +1,11 @@
 import { expect, it } from 'vitest';
 import { z } from 'zod';
-import { memoryStore, Settings, Tasks } from 'quorate/coordination';
+import { memoryStore, Settings, Tasks, unavailableError } from 'quorate/coordination';
 import { openSchedule } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { memoryStreams } from 'quorate/stream';
 import { VirtualClock } from 'quorate/testing';
+import { Owners } from '../coordination/owners.ts';
 
 const value = { at: new Date(0), text: new Date(0).toISOString() };
 type Value = typeof value;
@@ -82,4 +83,40 @@ it.each([
   }
   await clock.run(1500);
   expect(inputs).toStrictEqual([value, value]);
+});
+
+it('`openSchedule` refuses an input that would come back with another type', async () => {
+  await using store = memoryStore({ clock: new VirtualClock() });
+  const definition = { everyMs: 1000, input: { link: new URL('https://example.com/') } };
+  await expect(openSchedule(store, 's', definition, () => {})).rejects.toMatchObject({ code: 'not-encodable' });
+});
+
+it('a running task keeps the dates of its checkpoint', async () => {
+  const clock = new VirtualClock();
+  await using store = memoryStore({ clock });
+  const [tasks, seen] = [new Tasks(store, 't'), [] as unknown[]];
+  await tasks.add('a', null);
+  tasks
+    .work(async (task) => {
+      await task.checkpoint(value);
+      seen.push(task.lastCheckpoint);
+    })
+    .catch(() => {});
+  await clock.run(1000);
+  expect(seen).toStrictEqual([value]);
+});
+
+it('`Tasks.add` recognizes its own write of a date after the response was lost', async () => {
+  const owners = new Owners();
+  const good = owners.client();
+  let isLost = false;
+  const store = owners.open({
+    async put(key, text, conditions) {
+      const revision = await good.put(key, text, conditions);
+      if (isLost || !String(text).includes('"input"')) return revision;
+      isLost = true;
+      throw unavailableError('memory', 'the response was lost');
+    },
+  });
+  expect([await owners.settled(new Tasks(store, 't').add('a', value)), isLost]).toEqual([true, true]);
 });

@@ -1,5 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { memoryStore, Mutex } from '../../../src/entries/coordination.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
 
 /** Counts the prefix comparisons of one contended lock, beside locks that each have a holder and a waiter. */
 async function comparisonsBeside(others: number): Promise<number> {
@@ -28,4 +30,21 @@ it('the end of a session spares a key that was written again without it', async 
   await store.put('a', '');
   await session.close();
   expect((await store.list('')).entries).toMatchObject([{ key: 'a' }]);
+});
+
+it('a subscription receives the changes of a key that equals its prefix', async () => {
+  const [engine, push] = [new MemoryEngine(new VirtualClock()), vi.fn()];
+  await engine.subscribe('a', push);
+  await engine.put('a', '', {});
+  expect(push).toHaveBeenCalledOnce();
+});
+
+it('ending a subscription twice spares a later subscription to the same prefix', async () => {
+  const [engine, push] = [new MemoryEngine(new VirtualClock()), vi.fn()];
+  const unsubscribe = await engine.subscribe('a/', () => {});
+  unsubscribe();
+  await engine.subscribe('a/', push);
+  unsubscribe();
+  await engine.put('a/b', '', {});
+  expect(push).toHaveBeenCalledOnce();
 });

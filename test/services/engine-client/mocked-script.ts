@@ -1,5 +1,6 @@
 import { onTestFinished, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.ts';
+import { RedisConnections } from '../../../src/io/redis/connections.ts';
 import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.ts';
 
 /** Mocks the Redis script calls for the current test. */
@@ -13,4 +14,12 @@ export function mockScript() {
   const settings = checkScriptOptions({ url: 'redis://unused.invalid', prefix: 'p:', clock: new VirtualClock() });
   const publish = (message: string | null) => listen.mock.lastCall![0](message);
   return { run, settings, publish, Redis: class {} as never, options: { signal: new AbortController().signal } };
+}
+
+/** Makes Redis report an eviction policy for the current test. */
+export function mockEvictionPolicy(): void {
+  const info = vi
+    .spyOn(RedisConnections.prototype, 'info')
+    .mockResolvedValue('maxmemory:1000\nmaxmemory_policy:allkeys-lru');
+  onTestFinished(() => info.mockRestore());
 }

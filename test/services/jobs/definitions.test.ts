@@ -36,3 +36,14 @@ it('a queue does not take the schema of another definition', async () => {
   queue.work(({ input }) => input);
   expect(await world.end(queue.result((await world.end(queue.add('1'))).id))).toBe('1');
 });
+
+it('a queue without options follows the last of two definitions', async () => {
+  const world = new World();
+  const jobs = world.open();
+  const queue = jobs.queue('q');
+  for (const concurrency of [1, 3]) jobs.queue('q', { limits: { concurrency } });
+  await world.end(queue.addMany(range(8).map((input) => ({ input }))));
+  const worker = queue.work(() => world.sleep(10_000), { concurrency: 8 });
+  await world.run(1000);
+  expect(worker.status().running).toBe(3);
+});

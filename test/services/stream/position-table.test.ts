@@ -137,3 +137,8 @@ it("the app's schema applies only to position tables in the app's database", asy
   for (const table of tables) await table.prepare('s/g/0');
   expect(tables.map(({ name }) => name)).toEqual(['app.t', 't']);
 });
+
+it('`claim` refuses to replace a lost row after a single record', async () => {
+  const claiming = open().claim(CLAIM, { ...NEW, offset: 1, isCopy: true }, first);
+  await expect(claiming).rejects.toMatchObject({ code: 'foreign-position' });
+});

@@ -1,9 +1,10 @@
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, vi } from 'vitest';
 import { workOf } from '../../../src/base/waiting/work.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
 import { RetryLaterError } from '../../../src/entries/jobs.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
-import { Projection, type DeliveryIn, type GroupEngine } from '../../../src/entries/stream.ts';
+import { Projection, type DeliveryIn, type GroupEngine, type StreamEngine } from '../../../src/entries/stream.ts';
 import { CrashDetector } from '../../../src/services/stream/groups/crash-detector.ts';
 import type { CommitMetadata } from '../../../src/services/stream/groups/offset-committer.ts';
 import { resume } from '../../../src/services/stream/groups/resume.ts';
@@ -573,4 +574,44 @@ it.each([
   await caughtUp();
   await world.end(consumer.replayDead());
   expect(rows()).toEqual([2, 0, 1]);
+});
+
+describe('the search for the dead letters of an earlier owner', () => {
+  const fail = () => Promise.reject(new Error('a bug'));
+
+  /** Dead-letters all records without a commit, and lets the deduplication window expire. */
+  async function crashAfterLetters(count: number) {
+    const all = await numberStream(count, 1);
+    const { world, consume } = all;
+    const join: GroupEngine['join'] = (stream, name, member, options) =>
+      world.engine.groups.join(
+        stream,
+        name,
+        { ...member, run: (held) => member.run({ ...held, commit: async () => {} }) },
+        options,
+      );
+    const first = consume(fail, { maxAttempts: 1 }, { groups: overlay(world.engine.groups, { join }) });
+    await world.run(1000);
+    await world.end(first.close());
+    await world.run(300_000);
+    return all;
+  }
+
+  it('finds the letters of all uncommitted records', async () => {
+    const { world, group, consume, caughtUp } = await crashAfterLetters(3);
+    consume(fail, { maxAttempts: 1 });
+    await caughtUp();
+    expect(await world.end(group.deadLetters())).toHaveLength(3);
+  });
+
+  it('is skipped if the consumer may not read them', async () => {
+    const { world, consume, offset } = await crashAfterLetters(1);
+    const read: StreamEngine['read'] = (stream, partition, from) =>
+      stream.name === 's'
+        ? world.engine.read(stream, partition, from)
+        : Promise.reject(new QuorateError('unauthorized', 'denied'));
+    consume(fail, { maxAttempts: 1 }, { read });
+    await world.run(60_000);
+    expect(await offset()).toBe(1);
+  });
 });

@@ -120,3 +120,15 @@ it("a Consul store reports one error each time the server's revision goes backwa
   while (revisions.length > 0) await store.put('a', '');
   expect(errors).toEqual([expect.stringContaining('revision 9 to 4'), expect.stringContaining('revision 6 to 2')]);
 });
+
+it('the answer for another session does not renew a session', async () => {
+  const time = new VirtualTime();
+  const fetch = async (url: string): Promise<Response> => {
+    if (url.includes('/kv/')) return new Response('', { status: 404, headers: { 'x-consul-index': '1' } });
+    return Response.json(url.includes('/renew') ? [{ ID: 'other' }] : { ID: 's' });
+  };
+  const store = await connectConsul({ fetch, clock: time.clock, onError() {} });
+  const { signal } = await store.openSession({ ttlMs: 10_000 });
+  await time.until(() => signal.aborted || time.clock.now() > 30_000);
+  expect(signal.aborted).toBe(true);
+});

@@ -66,3 +66,20 @@ describe('while the store denies deletions, the releases of 50 locks', () => {
     expect((await store.list('')).entries).toEqual([]);
   });
 });
+
+it('a ticket whose write had an unknown outcome is deleted once the store allows reads and deletions again', async () => {
+  const owners = new Owners();
+  const good = owners.client();
+  let isDenied = false;
+  const store = owners.open({
+    put: (...args) => good.put(...args).then(() => ((isDenied = true), deny())),
+    get: (key) => (isDenied ? deny() : good.get(key)),
+    delete: (...args) => (isDenied ? deny() : good.delete(...args)),
+  });
+  new Mutex(store, 'a').lock().catch(() => {});
+  await owners.run(1000);
+  expect((await good.list('')).entries).toHaveLength(1);
+  isDenied = false;
+  await owners.run(10_000, 100);
+  expect((await good.list('')).entries).toEqual([]);
+});

@@ -185,3 +185,27 @@ it('after a restore, `IdBlocks` throws `went-back` until `first` is raised above
   await expect(new IdBlocks(store, 'orders', { first: 7 }).next()).rejects.toMatchObject({ code: 'went-back' });
   expect(await new IdBlocks(store, 'orders', { first: 9000, log() {} }).next()).toBe(9000);
 });
+
+describe('in a restored store, a counter with an explicit `first`', () => {
+  /** A store whose counter is at 17, and was last written `gap` revisions ago. */
+  async function openRestored(gap: bigint) {
+    const owners = new Owners();
+    await new IdBlocks(owners.open(), 'orders', { first: 7, size: 10 }).take();
+    const list = async (prefix: string) => {
+      const { entries } = await owners.client().list(prefix);
+      const revision = BigInt(MIN_RESTORED_INDEX);
+      return { entries: entries.map((entry) => Object.assign(entry, { revision })), revision: revision + gap };
+    };
+    return owners.open({ name: 'quorate', list, put: (key, value) => owners.client().put(key, value, {}) });
+  }
+
+  it('continues if it was only unused for twenty million revisions', async () => {
+    const store = await openRestored(20_000_000n);
+    expect(await new IdBlocks(store, 'orders', { first: 7, log() {} }).next()).toBe(17);
+  });
+
+  it('accepts a `first` that equals the restored counter', async () => {
+    const store = await openRestored(10n ** 12n);
+    expect(await new IdBlocks(store, 'orders', { first: 17, log() {} }).next()).toBe(17);
+  });
+});

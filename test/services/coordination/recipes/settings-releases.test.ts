@@ -92,3 +92,38 @@ describe('a field of `initial`', () => {
     expect([(await settings.rollback(1)).value, (await settings.get()).value]).toEqual([newer, newer]);
   });
 });
+
+describe('settings whose `initial` has more fields than the stored value', () => {
+  const open = (store: CoordinationStore, initial: object) => new Settings<object>(store, 'shop', { initial });
+
+  it('keep a field that was set to `null`', async () => {
+    await using store = memoryStore();
+    await open(store, { limit: 5 }).set({ limit: null });
+    expect((await open(store, { limit: 5, fee: 1 }).get()).value).toEqual({ limit: null, fee: 1 });
+  });
+
+  it('keep a field absent after a rollback to the version that left it out', async () => {
+    await using store = memoryStore();
+    const settings = open(store, { discount: 10 });
+    await settings.set({});
+    await settings.set({ discount: 20 });
+    await settings.rollback(1);
+    expect((await settings.get()).value).toEqual({});
+  });
+
+  it('give each reader its own copy of a new field', async () => {
+    await using store = memoryStore();
+    await open(store, {}).set({});
+    const settings = new Settings(store, 'shop', { initial: { countries: ['de'] } });
+    (await settings.get()).value.countries.push('fr');
+    expect((await settings.get()).value).toEqual({ countries: ['de'] });
+  });
+
+  it('restore an object that an older release dropped, although `set` had left out one of its fields', async () => {
+    await using store = memoryStore();
+    const newer = open(store, { fees: { post: 5, courier: 9 } });
+    await newer.set({ fees: { post: 6 } });
+    await open(store, {}).set({});
+    expect((await newer.get()).value).toMatchObject({ fees: { post: 5 } });
+  });
+});

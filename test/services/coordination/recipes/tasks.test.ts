@@ -431,3 +431,15 @@ describe('a queue of tasks', () => {
     await expect(owners.settled(working)).rejects.toMatchObject({ code: 'closed' });
   });
 });
+
+it('`gather` reports a part as rejected if its result could not be stored', async () => {
+  const owners = new Owners();
+  const tasks = open(owners.open());
+  await tasks.add('sum', 'whole');
+  work(owners.open(), async (task) => {
+    if (task.input === 'part') return 1n;
+    return (await task.gather())?.map(({ status }) => status) ?? task.split(['part']);
+  });
+  await owners.run(5000);
+  expect((await tasks.get('sum'))?.result).toEqual(['rejected']);
+});

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RedisJobEngine } from '../../../../src/services/jobs/redis/engine.ts';
-import { mockScript } from '../../engine-client/mocked-script.ts';
+import { mockEvictionPolicy, mockScript } from '../../engine-client/mocked-script.ts';
 
 function open() {
   const script = mockScript();
@@ -221,3 +221,15 @@ it.each<[string, (engine: RedisJobEngine, options: { signal: AbortSignal }) => P
     expect(run.mock.lastCall![1]).toBe(options.signal);
   },
 );
+
+it.each(['add', 'upsert'] as const)('`%s` sends no job to a Redis that may evict it', async (method) => {
+  const { run, engine } = open();
+  mockEvictionPolicy();
+  await engine.findRisks();
+  run.mockClear();
+  const job = { ...JOB, delayMs: 0, runAt: 0, maxJobs: 5, children: null };
+  const write = () => (method === 'add' ? engine.add([job]) : engine.upsert('q', [{ ...job, ifWaiting: 'keep' }]));
+  await expect(write()).rejects.toMatchObject({ code: 'wrong-server' });
+  await expect(write()).rejects.toMatchObject({ code: 'wrong-server' });
+  expect(run).not.toHaveBeenCalled();
+});

@@ -85,3 +85,11 @@ it('a definition stored after this process started is replaced only if another p
   step(again);
   expect(step(again, DEFENSE_MS)?.definition).toEqual(own);
 });
+
+it('a process does not rewrite a stored definition that already has its dates', () => {
+  const dated = checkDefinition({ everyMs: 1000, input: new Date(0) });
+  const { record } = redefine('s', null, dated, START);
+  const contest = new DefinitionContest('s', dated, new VirtualClock());
+  contest.begin(record!);
+  expect(contest.step(record!, START).record).toBeUndefined();
+});

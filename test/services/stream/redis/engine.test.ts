@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { RedisStreamEngine } from '../../../../src/services/stream/redis/engine.ts';
 import { range } from '../../jobs/world.ts';
-import { mockScript } from '../../engine-client/mocked-script.ts';
+import { mockEvictionPolicy, mockScript } from '../../engine-client/mocked-script.ts';
 import { infoOf, recordOf } from '../samples.ts';
 import { memoryStore } from '../../../../src/entries/coordination.ts';
 
@@ -173,4 +173,14 @@ it.each([
   const { run, engine } = open();
   run.mockRejectedValue(new Error(words));
   await expect(engine.append(infoOf(), [])).rejects.toMatchObject(error);
+});
+
+it('`append` sends no record to a Redis that may evict it', async () => {
+  const { run, engine } = open();
+  mockEvictionPolicy();
+  await engine.findRisks();
+  run.mockClear();
+  const appending = engine.append(infoOf(), [{ partition: 0, expected: null, records: [recordOf('a')] }]);
+  await expect(appending).rejects.toMatchObject({ code: 'wrong-server' });
+  expect(run).not.toHaveBeenCalled();
 });
