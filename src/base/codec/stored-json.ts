@@ -48,13 +48,27 @@ export function withDatesAsStrings(value: unknown): unknown {
   return mapInstances([value], (part) => (isDate(part) ? part.toISOString() : part))![0];
 }
 
-/** Validates a parsed value. A schema that describes the JSON, and so rejects a `Date`, gets the strings instead. */
+/**
+ * Validates a parsed value. A schema that does not pass the dates on may describe the JSON, so its result for the strings
+ * counts, unless that has more issues.
+ */
 export async function validateStored(schema: StandardSchema, value: unknown): Promise<SchemaResult<unknown>> {
-  const withDates = await schema['~standard'].validate(value);
-  const plain = withDates.issues === undefined ? value : withDatesAsStrings(value);
-  if (withDates.issues === undefined || plain === value) return withDates;
-  const withStrings = await schema['~standard'].validate(plain);
-  return (withStrings.issues?.length ?? 0) < withDates.issues.length ? withStrings : withDates;
+  const validate = async (input: unknown): Promise<SchemaResult<unknown>> => schema['~standard'].validate(input);
+  const times = timesIn(value);
+  if (times.size === 0) return validate(value);
+  const plain = withDatesAsStrings(value);
+  const withDates = await validate(value).catch(() => undefined); // a parser of strings may throw
+  if (withDates === undefined) return validate(plain);
+  if (withDates.issues === undefined && times.isSubsetOf(timesIn(withDates.value))) return withDates;
+  const withStrings = await validate(plain).catch(() => withDates);
+  return (withStrings.issues?.length ?? 0) <= (withDates.issues?.length ?? 0) ? withStrings : withDates;
+}
+
+/** The times of the dates in a value. */
+function timesIn(value: unknown): Set<number> {
+  const times = new Set<number>();
+  mapInstances([value], (part) => (isDate(part) && times.add(Number(part)), part));
+  return times;
 }
 
 /**

@@ -38,6 +38,11 @@ it.each([
   ['dates', z.date(), at],
   ['strings', z.iso.datetime(), at.toISOString()],
   ['either', z.union([z.string(), z.date()]), at],
+  ['dates with a fallback', z.date().catch(new Date(0)), at],
+  ['dates with a transform', z.date().transform(Number), Number(at)],
+  ['converted strings', z.coerce.string(), at.toISOString()],
+  ['parsed strings', z.preprocess((text) => new Date(String(text)), z.date()), at],
+  ['split strings', z.preprocess((text: string) => text.split('T')[0], z.string()), '2020-01-02'],
 ])('a schema of %s accepts a stored date', async (_, field, expected) => {
   expect(await validateStored(z.object({ at: field }), { at })).toEqual({ value: { at: expected } });
 });
