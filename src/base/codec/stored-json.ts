@@ -50,7 +50,7 @@ export function withDatesAsStrings(value: unknown): unknown {
 
 /**
  * Validates a parsed value. A schema that does not pass the dates on may describe the JSON, so its result for the strings
- * counts, unless that has more issues.
+ * counts if it is valid, or has fewer issues.
  */
 export async function validateStored(schema: StandardSchema, value: unknown): Promise<SchemaResult<unknown>> {
   const validate = async (input: unknown): Promise<SchemaResult<unknown>> => schema['~standard'].validate(input);
@@ -61,7 +61,8 @@ export async function validateStored(schema: StandardSchema, value: unknown): Pr
   if (withDates === undefined) return validate(plain);
   if (withDates.issues === undefined && times.isSubsetOf(timesIn(withDates.value))) return withDates;
   const withStrings = await validate(plain).catch(() => withDates);
-  return (withStrings.issues?.length ?? 0) <= (withDates.issues?.length ?? 0) ? withStrings : withDates;
+  const isBetter = withStrings.issues === undefined || withStrings.issues.length < (withDates.issues?.length ?? 0);
+  return isBetter ? withStrings : withDates;
 }
 
 /** The times of the dates in a value. */
