@@ -249,7 +249,8 @@ export class RedisJobEngine implements Engine.JobEngine {
   async changeSchedule(queue: string, change: Engine.ScheduleChange, options?: CallOptions): Promise<boolean> {
     const { name, expected, text, dueAt, jobs } = change;
     const args = appendJobs(['change_schedule', queue, name, expected, text, dueAt], jobs);
-    return (await this.#run<Flag>(options, args)) === 1;
+    const run = () => this.#run<Flag>(options, args);
+    return (await (text === null ? run() : this.#client.unlessEvicting('jobs', options?.signal, run))) === 1;
   }
 
   watch(queue: string, topic: string, wake: () => void): Cancel {

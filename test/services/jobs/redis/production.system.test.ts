@@ -60,9 +60,11 @@ describe.runIf(isInstalled('redis'))('the Redis job engine', () => {
     expect(warnings).toEqual(patterns.map((pattern): unknown => expect.stringMatching(pattern)));
   });
 
-  it('refuses new jobs on a server that may evict them', async () => {
+  it('refuses new jobs and schedules on a server that may evict them', async () => {
     const { url } = await start('appendonly yes', 'maxmemory 100mb', 'maxmemory-policy allkeys-lru');
-    await expect((await open(url)).queue('q').add(1)).rejects.toMatchObject({ code: 'wrong-server' });
+    const queue = (await open(url)).queue('q');
+    await expect(queue.add(1)).rejects.toMatchObject({ code: 'wrong-server' });
+    await expect(queue.schedule('s', { everyMs: 1000 })).rejects.toMatchObject({ code: 'wrong-server' });
   });
 
   it('connects without permission to run INFO or CONFIG', async () => {
