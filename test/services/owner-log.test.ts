@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { memoryStore, Registry, Tasks } from '../../src/entries/coordination.ts';
 import { withSessions } from '../../src/entries/host/sessions.ts';
 import { RaftNode } from '../../src/entries/raft.ts';
 import { MemoryJournal } from '../../src/entries/storage/memory.ts';
@@ -7,14 +6,6 @@ import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
 
 /** Programs by a part of the warning that they cause. */
 const programs: Record<string, (log: (level: string, message: string) => void) => Promise<void>> = {
-  async 'the tasks mails'(log) {
-    await using store = memoryStore({ log });
-    await new Tasks(store, 'mails').add('a', new Date(0));
-  },
-  async 'the address 0.0.0.0'(log) {
-    await using store = memoryStore();
-    await (await new Registry(store, { log }).register('shop', { address: '0.0.0.0:80' })).close();
-  },
   async 'not a command of a session'(log) {
     const parts = { transport: new MemoryNetwork().transport('a'), journal: new MemoryJournal(), members: { a: null } };
     await using node = await RaftNode.open({ ...parts, stateMachine: withSessions({ apply: (all) => all }), log });

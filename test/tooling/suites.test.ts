@@ -13,7 +13,7 @@ describe('test suites', () => {
   });
 
   it.each([
-    ['itself', 'test/conventions/servers.system.test.ts'],
+    ['itself', 'test/services/coordination/reports.system.test.ts'],
     ['through a helper', 'test/conventions/rules.system.test.ts'],
   ])('gives a new process to a system file that collects warnings %s', (_how, file) => {
     expect(groupOf(file)).toBe(ISOLATED_GROUP);

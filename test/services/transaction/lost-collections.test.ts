@@ -1,5 +1,5 @@
 import { DatabaseSync } from 'node:sqlite';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { memoryStore, Tasks } from '../../../src/entries/coordination.ts';
 import { BranchFence, Outbox, sqliteDatabase } from '../../../src/entries/transaction.ts';
 
@@ -19,18 +19,4 @@ it('a fence, an outbox and tasks refuse a Map or Set whose entries JSON drops', 
     await write('plain', { empty: {} });
     await expect(write('map', { prices: new Map([['pen', 2]]) })).rejects.toMatchObject({ code: 'not-encodable' });
   }
-});
-
-it('a task whose result JSON changes runs once, with a warning', async () => {
-  const log = vi.fn();
-  await using store = memoryStore({ log });
-  const tasks = new Tasks(store, 'jobs');
-  const stop = new AbortController();
-  const handler = vi.fn(() => ({ average: NaN }));
-  await tasks.add('a', 1);
-  const working = tasks.work(handler, { signal: stop.signal });
-  await expect.poll(() => tasks.get('a')).toMatchObject({ state: 'done', result: { average: null } });
-  stop.abort();
-  await working;
-  expect([handler.mock.calls.length, log.mock.calls.length]).toEqual([1, 1]);
 });

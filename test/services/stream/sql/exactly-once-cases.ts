@@ -147,7 +147,7 @@ export function exactlyOnceCases(fixture: DatabaseFixture): void {
     const broken = stream.consume('g', () => Promise.reject(new Error('bug')), options);
     await done();
     await broken.close();
-    await fixture.database.connection((query) => query(`DELETE FROM ${options.table}`));
+    await fixture.database.connection((query) => query(`UPDATE ${options.table} SET place = 0`));
     await stream.consume('g', write, options).replayDead();
     expect(await done()).toBe('abc');
     await stream.group('g').seek('start');
