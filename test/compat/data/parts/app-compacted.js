@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { FinalError, saga } from 'quorate/transaction';
 import { startEmbedded } from './support/embedded.js';
 import { assertStored } from './support/stored-format.js';
-import { holds, KEEP_MS, same, until } from './support/tools.js';
+import { holds, KEEP_MS, MAX_DELAY_MS, same, until } from './support/tools.js';
 
 const order = saga('order', async (step) => {
   await step.event('paid');
@@ -22,7 +22,7 @@ async function overfill({ sagas, jobs }, prefix) {
     await sagas.start(order, id, large(id));
     await sagas.send(id, 'paid', large(id));
     results[id] = await sagas.result(id);
-    await reminders.add(large(id).repeat(3), { id, delayMs: KEEP_MS });
+    await reminders.add(large(id).repeat(3), { id, delayMs: MAX_DELAY_MS });
     await reminders.cancel(id);
   }
   same(await reminders.get(`${prefix}-0`), null, 'the oldest cancelled job');

@@ -1,11 +1,11 @@
 // Jobs in each state, a key with a backlog, a parent, a paused queue and a schedule, on any engine.
 import { FinalError } from 'quorate/jobs';
-import { holds, KEEP_MS, never, plain, same, until } from './tools.js';
+import { holds, KEEP_MS, MAX_DELAY_MS, never, plain, same, until } from './tools.js';
 
 const keep = { done: { maxAgeMs: KEEP_MS }, dead: { maxAgeMs: KEEP_MS } };
 const IDS = ['done', 'dead', 'running', 'second', 'third', 'later', 'parent'];
 const NIGHTLY = { cron: '0 3 * * *', zone: 'Europe/Berlin' };
-const DEBOUNCED = { key: 'bob', delayMs: KEEP_MS, ifWaiting: 'replace' };
+const DEBOUNCED = { key: 'bob', delayMs: MAX_DELAY_MS, ifWaiting: 'replace' };
 
 /** Leaves a handler running, to simulate a killed process. */
 export async function makeJobs(jobs, halfWay = () => {}) {
@@ -14,7 +14,7 @@ export async function makeJobs(jobs, halfWay = () => {}) {
   await parts.pause();
   for (const id of ['done', 'dead']) await mails.add({ to: 'Kovač 😀' }, { id });
   for (const id of ['running', 'second', 'third']) await mails.add(id, { id, key: 'ann' });
-  await mails.add(null, { id: 'later', delayMs: KEEP_MS, priority: 5 });
+  await mails.add(null, { id: 'later', delayMs: MAX_DELAY_MS, priority: 5 });
   await mails.add(null, { id: 'parent', children: [parts.child(2), parts.child(3)] });
   const handler = async (job) => {
     if (job.id === 'dead') throw Object.assign(new FinalError('no such address'), { stack: 'at send (mails.js:1:1)' });

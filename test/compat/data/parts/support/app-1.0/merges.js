@@ -1,5 +1,5 @@
 // Only on SQL: jobs that were added in transactions with `ifWaiting`, and that no worker has merged yet.
-import { KEEP_MS, same, until } from '../tools.js';
+import { MAX_DELAY_MS, same, until } from '../tools.js';
 
 export const stored = ['ifWaiting', 'maxDelayMs'];
 
@@ -10,7 +10,7 @@ export async function make({ jobs, database }) {
     await add(`replaced ${number}`, {
       key: 'post',
       ifWaiting: 'replace',
-      delayMs: number === 3 ? KEEP_MS : 0,
+      delayMs: number === 3 ? MAX_DELAY_MS : 0,
       maxDelayMs: 1,
     });
     await add(`kept ${number}`, { key: 'page', ifWaiting: 'keep' });

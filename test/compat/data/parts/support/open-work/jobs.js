@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { openApp } from 'quorate/app';
 import { FinalError, RetryLaterError } from 'quorate/jobs';
 import { commandLine } from '../command-line.js';
-import { holds, KEEP_MS, never, plain, same, temporary, until } from '../tools.js';
+import { holds, KEEP_MS, MAX_DELAY_MS, never, plain, same, temporary, until } from '../tools.js';
 
 const keep = { done: { maxAgeMs: KEEP_MS }, dead: { maxAgeMs: KEEP_MS } };
 const WORKER = { ttlMs: 4000, onError() {} };
-const DEBOUNCE = { key: 'post', delayMs: KEEP_MS, ifWaiting: 'replace' };
+const DEBOUNCE = { key: 'post', delayMs: MAX_DELAY_MS, ifWaiting: 'replace' };
 
 /** The stored outcome of a queue's only job in a state, as a custom engine sees it. */
 async function outcomeOf({ engine }, queue, state) {
@@ -31,7 +31,7 @@ export const stored = ['hasOwnId', 'debounceMs', 'crashes', 'putOffUntil'];
 
 export async function make({ jobs }, { url }) {
   if (!url.startsWith('quorate:')) await moveDeadJobTo(url); // the embedded engine cannot import a job's history
-  await jobs.queue('drafts').add('draft', { id: 'draft', key: 'post', delayMs: KEEP_MS });
+  await jobs.queue('drafts').add('draft', { id: 'draft', key: 'post', delayMs: MAX_DELAY_MS });
   await jobs.queue('debounced').add('first', DEBOUNCE);
 
   const postponed = jobs.queue('postponed', { keep });
