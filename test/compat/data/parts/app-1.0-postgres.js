@@ -5,5 +5,5 @@ import { startPostgresForApp } from './support/postgres.js';
 
 export const { make, check } = newFieldsIn(startPostgresForApp, {
   stored: STORED_IN_SQL,
-  shiftIds: ({ run }, ms) => shiftSqlIds(run, ms),
+  shiftIds: ({ run }, ms) => shiftSqlIds((sql) => run(`SET search_path = public, quorate; ${sql}`), ms),
 });

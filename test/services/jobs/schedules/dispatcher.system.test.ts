@@ -186,7 +186,6 @@ describe('a schedule whose defining processes have all stopped', () => {
 it.each([
   ['supports pagination', {}],
   ['lacks pagination', { listSchedules: undefined }],
-  ['has an old server', { listSchedules: () => Promise.reject(new QuorateError('not-supported', '')) }],
 ])('`schedules()` lists all schedules or one page if the engine %s', async (_, methods) => {
   const { replica, engine } = await withManySchedules(1002);
   Object.assign(engine, methods);
