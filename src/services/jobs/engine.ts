@@ -251,8 +251,7 @@ export type { JobCapabilities };
  * - Strings are opaque, well-formed and without NUL. Ids and keys have up to 255 bytes, and other strings up to 1 MiB.
  * - A call has up to 1,000 jobs or ids and about 4 MiB, and only a call of `add` may contain the same id twice. A
  *   response is truncated after the first item that brings its size above 2 MiB.
- * - Optional methods serve the features that they name. If a server is too old for one, the method rejects with
- *   `not-supported` and changes nothing. Only `exchange` must then fall back on `settle` and `claim` by itself.
+ * - Optional methods serve the features that they name. Leave out a method that the server does not support.
  */
 export interface JobEngine {
   /** The engine's name, such as `postgres`. */

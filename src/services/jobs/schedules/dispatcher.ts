@@ -196,12 +196,9 @@ export class ScheduleDispatcher {
     evictOldest(this.#lastReportedProblems.set(name, problem.message), MAX_REPORTED);
   }
 
-  /**
-   * Reports an error, except for short outages and a closed engine, which the worker reports itself, and for a server
-   * that is too old to have a due-time index.
-   */
+  /** Reports an error, except for short outages and a closed engine, which the worker reports itself. */
   #reportError(error: unknown, isPersistent = false): void {
-    if (this.#signal.aborted || isQuorateError(error, 'closed') || isQuorateError(error, 'not-supported')) return;
+    if (this.#signal.aborted || isQuorateError(error, 'closed')) return;
     if (isPersistent || !isTemporary(error)) this.#report(error);
   }
 }

@@ -116,7 +116,6 @@ describe('a worker-run schedule', () => {
 
   it.each([
     ['unavailable', []],
-    ['not-supported', []],
     ['unauthorized', ['unauthorized']],
   ])('keeps running after `dueSchedules` fails with %s', async (code, reported) => {
     const { clock, replica, slots, engine, codes } = world(inMemory);
