@@ -57,9 +57,13 @@ interface AppSchema extends Schema {
 const APP_SCHEMA_COLUMNS = `, obj_description(n.oid, 'pg_namespace') AS comment, pg_has_role(nspowner, 'USAGE') AS owned,
   EXISTS (SELECT FROM pg_proc WHERE pronamespace = n.oid AND proname = 'next_revision') AS store`;
 
-/** Whether the schema `$1` is empty or can be created, and no statement of the user would find names in it. */
+/**
+ * Whether the schema `$1` can be created, is empty, or is the schema that apps with other prefixes share, and no
+ * statement of the user would find names in it.
+ */
 const IS_SCHEMA_FREE_SQL = `SELECT 1 WHERE to_regrole(quote_ident($1)) IS NULL AND current_setting('search_path') !~* ('\\m' || $1 || '\\M')
-  AND COALESCE((SELECT has_schema_privilege(n.oid, 'CREATE') AND NOT EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid)
+  AND COALESCE((SELECT has_schema_privilege(n.oid, 'CREATE') AND (SELECT count(*) = 0
+      OR (nspname = '${APP_SCHEMA}' AND bool_or(relname ~ '_jobs_jobs$')) FROM pg_class WHERE relnamespace = n.oid)
     FROM pg_namespace n WHERE nspname = $1), has_database_privilege(current_database(), 'CREATE'))`;
 
 const isSchemaFree = async (query: Query, name: string): Promise<boolean> =>
