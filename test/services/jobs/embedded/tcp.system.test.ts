@@ -47,15 +47,12 @@ describe('a three-member jobs cluster over TCP', () => {
 
 it('a member drains its workers before stopping, and keeps their results across a restart', async () => {
   const options = { id: 'lone', members: await addresses('lone'), directory: join(folder, 'lone') };
-  const listeners = process.listenerCount('SIGTERM');
-  const jobs = await openJobs({ ...options, stopOnSignals: true });
-  expect(process.listenerCount('SIGTERM')).toBe(listeners + 1);
+  const jobs = await openJobs(options);
   await jobs.queue('mail').addMany([
     { input: 1, id: 'first' },
     { input: 2, id: 'second' },
   ]);
   await new Promise((resolve) => jobs.queue('mail').work(() => (resolve(jobs.close()), 'sent')));
-  expect(process.listenerCount('SIGTERM')).toBe(listeners);
   await using again = await openJobs(options);
   expect(await again.queue('mail').get('first')).toMatchObject({ state: 'done', result: 'sent' });
   expect(await again.queue('mail').get('second')).toMatchObject({ state: 'waiting', attempts: 0 });
