@@ -94,7 +94,8 @@ onEachDatabase('values', (host) => {
   });
   services.testStoredBytes(openStore);
   if (host.dialect === 'postgres')
-    describe('connectPostgres', () => services.testStoredBytes(() => connectPostgres({ database: host.database })));
+    describe('connectPostgres', () =>
+      services.testStoredBytes(() => connectPostgres({ database: host.database, schema: 'second' })));
 });
 
 /** Defines tests that share a server, and passes them a function that returns its address. */
