@@ -1,6 +1,6 @@
 import { createPool, type PoolOptions } from 'mysql2/promise';
 import pg from 'pg';
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../../src/base/core/system.ts';
 import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.ts';
 import type { DatabaseFixture } from '../databases.ts';
@@ -271,11 +271,9 @@ export function operationCases(fixture: DatabaseFixture): void {
   });
 
   if (fixture.name === 'mariadb') {
-    it('warns when the pool has `typeCast: false`', async () => {
-      const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-      onTestFinished(() => warned.mockRestore());
-      await connectWith('DO 0', { typeCast: false }).connection((query) => query('DO 0'));
-      expect(warned).toHaveBeenCalledWith(expect.stringMatching(/typeCast/), expect.anything());
+    it('refuses a pool with `typeCast: false`', async () => {
+      const connecting = connectWith('DO 0', { typeCast: false }).connection((query) => query('DO 0'));
+      await expect(connecting).rejects.toThrow('typeCast');
     });
   }
 }
