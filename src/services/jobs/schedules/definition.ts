@@ -129,7 +129,7 @@ export function checkRules(options: ScheduleRules): Rules {
 
 /**
  * Whether two definitions with equal checksums differ in that only `given` has dates. Stored format: 1.1.0 writes them
- * as strings, also when it advances a schedule.
+ * as strings each time it stores a schedule.
  */
 export function restoresDates(given: Definition, stored: Definition): boolean {
   return withDatesAsStrings(given.input) !== given.input && withDatesAsStrings(stored.input) === stored.input;
