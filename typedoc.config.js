@@ -77,6 +77,9 @@ export default {
       'PlainTest',
       'UnlessBuffer',
       'UnlessMethods',
+      'AsStored',
+      'Main',
+      'RetryOptions',
     ],
     // of the machines of quorate/transaction/commit
     ...['Prepare', 'Voted', 'Begin', 'PromiseReply', 'Propose', 'AcceptedReply', 'Refused', 'End', 'Ended', 'Forget'],

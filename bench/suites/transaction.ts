@@ -100,7 +100,8 @@ class Bank {
     use: (transfer: Work, waitUntilIdle: () => Promise<void>) => Promise<Result>,
   ): Promise<Result> {
     const kind = this.#defineTransfer(mode);
-    await using coordinator = openCoordinator({ store: this.#store, transactions: [kind], onProblem });
+    await using coordinator = openCoordinator({ store: this.#store, onProblem });
+    coordinator.work([kind]);
     const waitUntilIdle = async (): Promise<void> => {
       while (coordinator.status().running > 0) await setImmediate();
     };
@@ -151,7 +152,8 @@ class Bank {
     };
     const backoff = { firstPauseMs: 3_600_000, maxPauseMs: 3_600_000 };
     const waiting = saga(name, (step) => step('call', fail), backoff);
-    const coordinator = openCoordinator({ store: this.#leftOpen, transactions: [waiting], onProblem });
+    const coordinator = openCoordinator({ store: this.#leftOpen, onProblem });
+    coordinator.work([waiting]);
     const open = async (part: string, count: number): Promise<number> => {
       const finished = new Promise<void>((resolve) => (finish = resolve));
       left = count;
@@ -175,7 +177,8 @@ class Bank {
     const finished = new Promise<void>((resolve) => (finish = resolve));
     const resumed = saga(name, (step) => step('go on', () => void (--left === 0 && finish())));
     const began = performance.now();
-    const coordinator = openCoordinator({ store: this.#leftOpen, transactions: [resumed], onProblem });
+    const coordinator = openCoordinator({ store: this.#leftOpen, onProblem });
+    coordinator.work([resumed]);
     await finished;
     const took = performance.now() - began;
     await coordinator.close();

@@ -33,7 +33,8 @@ export async function threeStepCases(host: DatabaseHost): Promise<MeasuredCase[]
   const store = new TransactionTable(database, { table: 'three_steps' });
   await store.createTables();
   const ours = async (seconds: number): Promise<number> => {
-    await using coordinator = openCoordinator({ store, transactions: [threeSteps] });
+    await using coordinator = openCoordinator({ store });
+    coordinator.work([threeSteps]);
     return await measureRate((id) => coordinator.run(threeSteps, id), seconds);
   };
   const name = `postgres: three steps, ${CONCURRENCY} at a time`;

@@ -32,7 +32,9 @@ class Orders {
   }
 
   #open() {
-    return openCoordinator({ store: this.store, transactions: [this.#order, threeSteps] });
+    const coordinator = openCoordinator({ store: this.store });
+    coordinator.work([this.#order, threeSteps]);
+    return coordinator;
   }
 
   async rate(seconds: number): Promise<number> {

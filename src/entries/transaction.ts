@@ -20,21 +20,14 @@ export { saga } from '../services/transaction/coordinator/saga.ts';
 export type {
   AnySaga,
   ChildOptions,
-  EventOptions,
   FunctionStepOptions,
-  ParentStep,
   Saga,
-  SagaBugOptions,
-  SagaErrorKeys,
-  SagaErrorOptions,
   SagaOptions,
   SagaStep,
-  SagaVersionOptions,
   SendEventOptions,
   Step,
   StepContext,
   StepOptions,
-  VersionedStep,
   WorkflowStep,
 } from '../services/transaction/coordinator/saga.ts';
 export type { SagaEvent, SagaSelectOptions } from '../services/transaction/coordinator/select.ts';

@@ -31,7 +31,8 @@ function openParts() {
   const streams = memoryStreams(options);
   const handle = vi.fn<(signal: AbortSignal) => Promise<unknown>>();
   const order = saga('order', (step) => step('pay', ({ signal }) => handle(signal), { pivot: true }));
-  const sagas = openCoordinator({ ...options, store: new MemoryTransactionStore({ clock }), transactions: [order] });
+  const sagas = openCoordinator({ ...options, store: new MemoryTransactionStore({ clock }) });
+  sagas.work([order]);
   const worker = jobs.queue('mails').work(({ signal }) => handle(signal));
   const consumer = streams.stream('sales', { partitions: 1 }).consume('mail', (_, { signal }) => handle(signal));
   const begin = {

@@ -27,7 +27,7 @@ export async function waitingSagas() {
     problem: 'the <b>account</b> is closed',
     dueInMs: DAY,
   });
-  const coordinator = openCoordinator({ store, transactions: [], clock, onError() {} });
+  const coordinator = openCoordinator({ store, clock, onError() {} });
   onTestFinished(() => coordinator.close());
   return { clock, store, coordinator, operator: coordinator.operator };
 }

@@ -3,7 +3,7 @@
  * `\u005a` instead of `Z`. `JSON.stringify` never writes that escape, and every other reader gets the usual string.
  */
 import { isDate } from '../core/date.ts';
-import { QuorateError } from '../core/errors.ts';
+import { QuorateError, type Outcome } from '../core/errors.ts';
 import { findJsonChange } from '../core/json-loss.ts';
 import type { SchemaResult, StandardSchema } from '../core/standard-schema.ts';
 import { dateAt } from '../core/system.ts';
@@ -76,13 +76,15 @@ function timesIn(value: unknown): Set<number> {
  * Refuses a value that would come back with another type, such as a `URL` or an instance with methods.
  *
  * @param value - a value that has been encoded, and is therefore not circular
+ * @param options - without `isTyped`, only a value that would lose data is refused
  * @throws QuorateError with code `not-encodable`
  */
-export function checkStorable(what: string, value: unknown): void {
-  const change = findJsonChange(value, true, true);
+export function checkStorable(what: string, value: unknown, options: { readonly isTyped?: boolean; readonly outcome?: Outcome } = {}): void {
+  const { isTyped = true, outcome = 'failed' } = options;
+  const change = findJsonChange(value, isTyped, true);
   if (change === undefined) return;
   const where = change.path === '' ? '' : ` (at ${change.path.replace(/^\./, '')})`;
-  throw new QuorateError('not-encodable', `${what} has ${change.problem}${where}; convert it to plain data`);
+  throw new QuorateError('not-encodable', `${what} has ${change.problem}${where}; convert it to plain data`, { outcome });
 }
 
 /**

@@ -8,7 +8,6 @@ export type {
   DatabaseTestApp,
   DatabaseTestAppOptions,
   DatabaseTestHost,
-  DatabaseTestProgram,
   PgliteHandle,
   TestSqliteHandle,
 } from '../../tools/testing/app/database/types.ts';
@@ -20,5 +19,4 @@ export type {
   TestApp,
   TestAppOptions,
   TestHost,
-  TestProgram,
 } from '../../tools/testing/app/test-app.ts';

@@ -188,6 +188,16 @@ export function isPermanent(error: unknown): boolean {
   return errorChainOf(error).some(isPermanentDriverError);
 }
 
+/** Whether a permanent error is caused by the statement's text, the schema or the permissions, and not by the data. */
+export function isInvalidStatement(error: unknown): boolean {
+  const isInvalid = (layer: DriverError): boolean => {
+    const { code, errcode, sqlState = code } = layer;
+    if (isSqliteError(layer)) return /^SQLITE_(ERROR|RANGE)$/.test(String(code)) || errcode === 1 || errcode === 25;
+    return isParameterMismatch(layer) || /^(0A|3[DF]|42)[\dA-Z]{3}$/.test(String(sqlState));
+  };
+  return classifySqlError(error) === 'missing' || isForbidden(error) || errorChainOf(error).some(isInvalid);
+}
+
 function isPermanentDriverError(error: DriverError): boolean {
   const { code, errno, errcode, sqlState = code, routine } = error;
   if (isSqliteError(error)) {

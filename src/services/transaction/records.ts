@@ -16,8 +16,8 @@ export const SUSPENSION = `${MARK}pause `;
 export const EVENT = `${MARK}event `;
 
 /**
- * The name prefix of the record written when a saga passes an event name to `step.select`. It looks like the begin
- * record of an endless wait, so that senders on releases without `select` also wake the saga.
+ * The name prefix of the record written when a saga passes an event name to `step.select`. Stored format: it
+ * looks like the begin record of an endless wait.
  */
 export const LISTEN = `${BEGIN}${MARK}listen `;
 
@@ -31,8 +31,7 @@ export const CONTINUES = `${MARK}continues`;
 export const RUN = `${MARK}run`;
 
 /**
- * Holds the saga's W3C Trace Context. Compatibility: it begins with `RUN`, so that older releases also hide it from
- * operators.
+ * Holds the saga's W3C Trace Context. It begins with `RUN`, which hides it from operators.
  */
 export const TRACE = `${RUN} trace`;
 

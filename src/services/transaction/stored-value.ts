@@ -1,3 +1,4 @@
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
 import { isDate } from '../../base/core/date.ts';
 import { dateAt } from '../../base/core/system.ts';
 
@@ -16,24 +17,26 @@ export interface StoredValue {
 
 type Holder = Record<string, unknown>;
 
-/** Returns the JSON of a {@link StoredValue}. Dates become strings. @throws as `JSON.stringify`, except for a bigint */
+/** Returns the JSON of a {@link StoredValue}. @throws as `JSON.stringify`, except for a bigint */
 export function stringifyValue(value: unknown): string {
-  try {
-    return JSON.stringify({ value }); // several times as fast as with a replacer
-  } catch {
-    return JSON.stringify(storedValue(value));
-  }
+  const text = tryOrUndefined(() => JSON.stringify({ value })); // several times as fast as with a replacer
+  return text === undefined || text.includes('Z"') ? JSON.stringify(storedValue(value)) : text;
+}
+
+/** The JSON of a {@link StoredValue} for comparisons. Stored format: up to 1.1.0, it had no list of dates. */
+export function withoutDates(text: string): string {
+  return text.includes('"dates":') ? JSON.stringify({ ...(JSON.parse(text) as StoredValue), dates: undefined }) : text;
 }
 
 /** Converts a value to a JSON-safe {@link StoredValue}. @throws as `JSON.stringify`, except for a bigint */
-export function storedValue(value: unknown, keepsDates = false): StoredValue {
+export function storedValue(value: unknown): StoredValue {
   const paths = new Map<unknown, Path>();
   const bigints: Path[] = [];
   const dates: Path[] = [];
   const text = JSON.stringify(value, function (this: Holder, key, part: unknown) {
     const path = paths.get(this)?.concat(key) ?? [];
     if (typeof part === 'object') paths.set(part, path);
-    if (keepsDates && isDate(this[key])) dates.push(path);
+    if (isDate(this[key])) dates.push(path);
     if (typeof part !== 'bigint') return part;
     bigints.push(path);
     return String(part);

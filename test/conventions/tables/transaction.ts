@@ -37,7 +37,12 @@ const sqlite = (more = {}) => sqliteDatabase(new DatabaseSync(':memory:'), more)
 const postgres = () => new MockServer('postgres').database;
 const stuck = saga('stuck', (step) => step('pay', fail), { firstPauseMs: 60_000 });
 const failing = saga('failing', (step) => step('pay', fail), { attentionAfter: 1 });
-const sagas = (more = {}) => ({ store: new MemoryTransactionStore(), transactions: [stuck, failing], ...more });
+const sagas = (more = {}) => ({ store: new MemoryTransactionStore(), ...more });
+function working(more = {}) {
+  const coordinator = openCoordinator(sagas(more));
+  coordinator.work([stuck, failing]);
+  return coordinator;
+}
 
 const halfMessages = (more: object, database = sqlite()) =>
   new HalfMessages({ producer: 'shop', outbox: new Outbox(database), fence: new BranchFence(database), ...more });
@@ -61,17 +66,17 @@ export default {
       },
       openCoordinator: {
         make: (more) => openCoordinator(sagas(more)),
-        fails: (options, { keep }) => keep(openCoordinator(sagas(options))).start(failing, 't1'),
+        fails: (options, { keep }) => keep(working(options)).start(failing, 't1'),
         waits: {
           run: {
             prepare({ keep }) {
-              const coordinator = keep(openCoordinator(sagas()));
+              const coordinator = keep(working());
               return { call: (options) => coordinator.run(stuck, 't1', null, options) };
             },
           },
           result: {
             async prepare({ keep }) {
-              const coordinator = keep(openCoordinator(sagas()));
+              const coordinator = keep(working());
               await coordinator.start(stuck, 't1');
               return { call: (options) => coordinator.result('t1', options) };
             },

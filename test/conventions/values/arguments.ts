@@ -198,10 +198,9 @@ const services: Loans = {
   },
   async 'the sagas of a coordinator'(lend, { keep }) {
     const saga = t.saga('s', () => 1);
-    return keep(t.openCoordinator({ store: new t.MemoryTransactionStore(), transactions: lend([saga]) })).run(
-      saga,
-      'a',
-    );
+    const coordinator = keep(t.openCoordinator({ store: new t.MemoryTransactionStore() }));
+    coordinator.work(lend([saga]));
+    return coordinator.run(saga, 'a');
   },
   async 'the participants of a commit'(lend, { keep }) {
     const participant = { prepare: () => 'yes' as const, commit() {}, abort() {} };

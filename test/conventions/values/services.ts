@@ -132,7 +132,8 @@ export const sagaTrips = (open: Open<t.TransactionStore>): Trips => ({
       seen.push(input, await step('read', trip.result));
       return trip.result();
     });
-    await using coordinator = t.openCoordinator({ store: await open(trip), transactions: [echo] });
+    await using coordinator = t.openCoordinator({ store: await open(trip) });
+    coordinator.work([echo]);
     const [first, second] = await trip.write((value) =>
       Promise.all([coordinator.run(echo, trip.name, value), coordinator.run(echo, trip.name, value)]),
     );
@@ -141,7 +142,8 @@ export const sagaTrips = (open: Open<t.TransactionStore>): Trips => ({
   },
   async 'saga: an event'(trip) {
     const waiting = t.saga(trip.name, (step) => step.event<Value>('paid'));
-    await using coordinator = t.openCoordinator({ store: await open(trip), transactions: [waiting] });
+    await using coordinator = t.openCoordinator({ store: await open(trip) });
+    coordinator.work([waiting]);
     await coordinator.start(waiting, trip.name);
     await trip.write((value) => coordinator.send(trip.name, 'paid', value));
     await trip.read(() => coordinator.result(trip.name));

@@ -34,7 +34,8 @@ it(
     mails.work(() => void ran.jobs++, { concurrency: 10 });
     reminders.work(() => void ran.reminders++);
     for (; day < 365; day++) {
-      await using sagas = openCoordinator({ store: app.transactions, transactions: [checkout], clock, log });
+      await using sagas = openCoordinator({ store: app.transactions, clock, log });
+      sagas.work([checkout]);
       await cluster.sleep(1000); // a new coordinator runs its cleanup immediately
       for (let order = day * SECONDS; order < (day + 1) * SECONDS; order++) {
         await Promise.all([

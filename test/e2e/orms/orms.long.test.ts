@@ -90,7 +90,8 @@ onEachDatabase(
       it('aborts a saga when a step violates a database constraint', async () => {
         const debit = inDatabase(fence, { run: (query) => orm.payIn(query)(1, -500) });
         const kind = saga('debit', (step) => step('debit', debit));
-        await using coordinator = openCoordinator({ store: new MemoryTransactionStore(), transactions: [kind] });
+        await using coordinator = openCoordinator({ store: new MemoryTransactionStore() });
+        coordinator.work([kind]);
         await expect(coordinator.run(kind, 't1')).rejects.toMatchObject({ code: 'transaction-aborted' });
       });
 

@@ -49,7 +49,8 @@ onEachServer('database privileges', (here) => {
       await step('fenced', inDatabase(fence, { run: tell }));
       await step('held', new HeldBranches(database, { store }).branch(tell));
     });
-    await using coordinator = openCoordinator({ store, transactions: [kind] });
+    await using coordinator = openCoordinator({ store });
+    coordinator.work([kind]);
     await coordinator.run(kind, 't1');
     let handled = 0;
     await using relay = outbox.relay(({ id }) => inbox.run({ consumer: 'c', id }, () => void handled++));

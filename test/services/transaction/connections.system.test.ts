@@ -88,7 +88,8 @@ onEachServer('connections', (here) => {
       });
       const sent: string[] = [];
       const relay = outbox.relay<string>(({ body }) => void sent.push(body));
-      const coordinator = openCoordinator({ store, transactions: [kind] });
+      const coordinator = openCoordinator({ store });
+      coordinator.work([kind]);
       await Promise.allSettled([false, true, false, true].map((no, i) => coordinator.run(kind, `t${i}`, no)));
       await relay.idle();
       expect([sent.length, sent.filter((body) => body === 'undone').length]).toEqual([18, 6]);

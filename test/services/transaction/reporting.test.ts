@@ -72,7 +72,8 @@ it('a failing notification prints its error at the first failure if there is no 
 
 it('a coordinator without onProblem prints which transaction needs attention', async () => {
   const pay = saga('pay', (step) => step('card', fail), { attentionAfter: 1 });
-  const coordinator = openCoordinator({ store: new MemoryTransactionStore({ clock }), transactions: [pay], clock });
+  const coordinator = openCoordinator({ store: new MemoryTransactionStore({ clock }), clock });
+  coordinator.work([pay]);
   await coordinator.start(pay, 'pay-1');
   await clock.run(2000);
   expect(printed()[0]).toMatch('transaction pay-1 needs attention: card fails: the receiver is down');
@@ -85,7 +86,8 @@ it('a step needs attention after `attentionAfter` attempts, however short its ba
   const attemptsWhenTold: number[] = [];
   const onProblem = (): void => void attemptsWhenTold.push(card.mock.calls.length);
   const store = new MemoryTransactionStore({ clock });
-  const coordinator = openCoordinator({ store, transactions: [pay], clock, onProblem });
+  const coordinator = openCoordinator({ store, clock, onProblem });
+  coordinator.work([pay]);
   await coordinator.start(pay, 'pay-1');
   await clock.run(2000);
   expect(attemptsWhenTold[0]).toBe(3);
@@ -140,7 +142,8 @@ it('a problem passed to onProblem or onAlarm is not also logged', async () => {
   const [onProblem, onAlarm, log] = [vi.fn(), vi.fn(), vi.fn()];
   const pay = saga('pay', (step) => step('card', fail), { attentionAfter: 1 });
   const store = new MemoryTransactionStore({ clock });
-  await using coordinator = openCoordinator({ store, transactions: [pay], clock, onProblem, log });
+  await using coordinator = openCoordinator({ store, clock, onProblem, log });
+  coordinator.work([pay]);
   await expect(coordinator.run(pay, 'pay-1')).rejects.toMatchObject({ code: 'needs-attention' });
   const outbox = new Outbox(database);
   await outbox.createTable();

@@ -12,12 +12,12 @@ it.each<[string, unknown]>([
   ['a nested value', { '': [1n, '2', null, { value: 3n, dates: [date, date.toISOString()] }] }],
   ['an object that occurs twice', Array(2).fill({ total: 1n })],
 ])('%s is restored from its stored JSON', (_, value) => {
-  expect(valueOf(JSON.parse(JSON.stringify(storedValue(value, true))) as object)).toEqual(value);
+  expect(valueOf(JSON.parse(JSON.stringify(storedValue(value))) as object)).toEqual(value);
 });
 
 it('the stored JSON omits empty path lists, and by default lists the paths of bigints but not of dates', () => {
   expect(stringifyValue([1])).toBe('{"value":[1]}');
-  expect(storedValue([1], true)).toStrictEqual({ value: [1] });
+  expect(storedValue([1])).toStrictEqual({ value: [1] });
   expect(stringifyValue([date, 1n])).toBe(`{"value":["${date.toISOString()}","1"],"bigints":[["1"]]}`);
 });
 

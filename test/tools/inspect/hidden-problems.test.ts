@@ -11,7 +11,8 @@ const order = saga('order', async (step) => {
 it('exports the counts of stored sagas from a process without a coordinator', async () => {
   const { app, clock, get, runSeconds } = await openIncident();
   const store = partsOf(app)!.engine.transactions!;
-  await using other = openCoordinator({ store, clock, transactions: [order], onError() {}, log() {} });
+  await using other = openCoordinator({ store, clock, onError() {}, log() {} });
+  other.work([order]);
   await other.start(order, 'o', undefined);
   await runSeconds(600);
   expect((await get('/metrics')).text).toContain('quorate_transactions_stuck{name="order"} 1');

@@ -158,7 +158,7 @@ it('inspection commands add, remove and reweight the servers of a balancer', asy
 });
 
 it("shows a coordinator's transactions and forwards operator commands to it", async () => {
-  const coordinator = openCoordinator({ store: new MemoryTransactionStore(), transactions: [] });
+  const coordinator = openCoordinator({ store: new MemoryTransactionStore() });
   onTestFinished(() => coordinator.close());
   const inspection = open({ sagas: coordinator });
   expect(await statusOf(inspection, 'sagas')).toMatchObject({ kind: 'transactions', status: { running: 0 } });

@@ -107,7 +107,8 @@ onSqlite('a traced saga in an SQL store', (fixture) => {
     const joint = saga('order', async (step) => {
       for (const name of ['debit', 'credit']) await step(name, inDatabase(fence, { run: noop, cancel: noop }));
     });
-    await using worker = openCoordinator({ store, transactions: [joint] });
+    await using worker = openCoordinator({ store });
+    worker.work([joint]);
     for (const name of ['request', 'retry']) await traces.within(name, () => worker.run(joint, '1'));
     for (const name of ['step debit', 'step credit']) expect(traces.paths(name)).toEqual([`${RUN} > ${name}`]);
   });
@@ -149,7 +150,8 @@ describe('background polls', () => {
     const cluster = await StateCluster.start(transactionState);
     const traces = new Traces();
     const store = replicatedTransactions(cluster.client(transactionState).state);
-    const worker = openCoordinator({ store, clock: cluster.clock, transactions: [order] });
+    const worker = openCoordinator({ store, clock: cluster.clock });
+    worker.work([order]);
     await cluster.clock.run(3000);
     await cluster.settled(worker.close());
     expect(traces.spans.map(({ name }) => name)).toEqual([]);

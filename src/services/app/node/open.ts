@@ -1,3 +1,4 @@
+import { refuseListedSagas } from '../../transaction/coordinator/options.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { checkOptions, checkOptionKeys } from '../../../base/core/options.ts';
 import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
@@ -70,6 +71,7 @@ export async function openApp<State extends AnyState>(
   const { prefix } = checkOptions('options', options);
   const isDatabase = typeof (Object(target) as Partial<Database>).dialect === 'string';
   const location = isDatabase ? parseDatabaseLocation(target as Database, prefix) : await readAppUrl(target);
+  refuseListedSagas(options, 'sagas');
   if (isDatabase) checkOptionKeys('openApp', options, `${APP_KEYS} prefix`);
   else checkOptionKeys('openApp', options as AppOptions<State>, APP_KEYS);
   const open = (): Promise<AppEngine> => openEngine(location, options);

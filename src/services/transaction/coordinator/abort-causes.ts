@@ -1,36 +1,46 @@
-/** Tells the intended aborts of a saga from those that a bug or an outage has caused. */
+/** Only a refusal aborts a saga. A bug pauses it, unless it holds database locks, which a pause would keep. */
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { causesOf } from '../../../base/core/reason.ts';
-import { fullReasonOf } from '../../../io/sql/errors.ts';
+import { isInvalidStatement } from '../../../io/sql/errors.ts';
+import { kindOf, type BranchKind } from '../branch.ts';
 import { StepErrorCodec } from './error-codec.ts';
 import { storedError, TransactionAbortedError } from './errors.ts';
-import type { SagaLedger } from './ledger.ts';
 import type { AnySaga } from './saga.ts';
-import type { ExecutedStep } from './step.ts';
+import { mayHaveHappened, type Effect, type ExecutedStep } from './step.ts';
+import type { StepsToFinish } from './unfinished-steps.ts';
 
 const INTENDED_CODES: readonly string[] = ['final', 'time-limit', 'aborted-by-operator'];
 
-/** How far a saga function had replayed its history when it threw. */
-interface Replay {
-  readonly uncalledLabels: readonly string[];
-  readonly hasNewOutcome: boolean;
+const INVALID_CALL_CODES: readonly string[] = ['invalid-option', 'unknown-option', 'not-encodable', 'too-large'];
+
+/** Whether the saga's own code threw an error that is neither a step's, nor a `FinalError`, nor of a listed class. */
+export function isBugInSaga(definition: AnySaga, error: unknown): boolean {
+  return failuresOf(error).some((one) => storedError(one).step === undefined && !isIntended(definition, one));
 }
 
-/**
- * Says why an error of the saga function must pause its transaction; `undefined` if the error aborts it.
- *
- * @param replay - `null` if a restored error may have sent the function down a different path
- */
-export function pauseReasonOf(
-  definition: AnySaga,
-  ledger: SagaLedger,
-  error: unknown,
-  replay: Replay | null,
-): string | undefined {
-  if (replay !== null && isCausedByCodeChange(definition, ledger, error, replay))
-    return `its function has changed, and now throws: ${fullReasonOf(error)}; fix or roll back the release, or abort it`;
-  const pauses = definition.options.pauseOnBug === true && ledger.state === 'open' && isBugInSaga(definition, error);
-  return pauses ? `its function throws: ${fullReasonOf(error)}; deploy a fixed function, or abort it` : undefined;
+/** Whether the final error of a step says that a call or a statement is invalid, and not that a service has refused it. */
+export function isBugInStep(definition: AnySaga, error: unknown): boolean {
+  const isInvalid = (cause: unknown): boolean =>
+    isInvalidStatement(cause) || (isQuorateError(cause) && INVALID_CALL_CODES.includes(cause.code));
+  return !isIntended(definition, error) && [error, ...causesOf(error)].some(isInvalid);
+}
+
+/** Whether this kind of branch keeps rows locked until it is confirmed or cancelled. */
+export function isLocking(kind: BranchKind | undefined): boolean {
+  return kind !== undefined && kind !== 'inDatabase';
+}
+
+/** Whether a step of this execution or an earlier one may have left rows locked. */
+export function holdsLocks({ steps, history }: Omit<StepsToFinish, 'uncalledLabels'>): boolean {
+  const holds = (label: string, kind: BranchKind | undefined, effect: () => Effect): boolean =>
+    isLocking(kind) &&
+    mayHaveHappened(effect()) &&
+    !history.isFinished('cancel', label) &&
+    !history.isFinished('confirm', label);
+  return (
+    steps.some(({ label, branch, effect }) => holds(label, kindOf(branch), () => effect)) ||
+    history.labels.some((label) => holds(label, history.kindOf(label), () => history.progressOf(label)!.effect))
+  );
 }
 
 /** The error to report for an abort; `undefined` if the abort was intended. */
@@ -41,24 +51,7 @@ export function unexpectedAbortError(
   steps: readonly ExecutedStep[],
 ): Error | undefined {
   if (!failuresOf(cause).some((one) => isUnexpectedAbort(definition, one, steps))) return undefined;
-  const error = new TransactionAbortedError(id, cause, storedError(cause).step, 'unknown');
-  if (isBugInSaga(definition, cause)) error.message += '; throw a FinalError to abort on purpose, and set pauseOnBug';
-  return error;
-}
-
-/** Whether the saga function probably threw because its code has changed since the transaction started. */
-function isCausedByCodeChange(definition: AnySaga, { history }: SagaLedger, error: unknown, replay: Replay): boolean {
-  if (storedError(error).step !== undefined) return false;
-  const earlierRunGotFurther = replay.uncalledLabels.some((label) => history.traitsOf(label) !== undefined);
-  if (error instanceof TypeError || error instanceof ReferenceError)
-    return earlierRunGotFurther || history.version < (definition.options.version ?? 1);
-  // Other errors count only during pure replay, because a new step outcome could legitimately cause them.
-  return earlierRunGotFurther && !replay.hasNewOutcome;
-}
-
-/** Whether the saga's own code threw an error that is neither a step's, nor a `FinalError`, nor of a listed class. */
-function isBugInSaga(definition: AnySaga, error: unknown): boolean {
-  return failuresOf(error).some((one) => storedError(one).step === undefined && !isIntended(definition, one));
+  return new TransactionAbortedError(id, cause, storedError(cause).step, 'unknown');
 }
 
 /** Whether an abort should be reported: the saga has a bug, or a step has used up its attempts without a refusal. */

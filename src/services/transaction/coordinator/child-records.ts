@@ -33,14 +33,15 @@ export function endingOf(record: string): ChildEnding {
 /** Stores a child's ending with its parent, and wakes the parent. It is safe to repeat. */
 export async function tellParent(store: TransactionStore, { id, step }: Parent, ending: ChildEnding): Promise<void> {
   const record = { name: CHILD_ENDED + step, value: `${ending.state} ${ending.output}` };
+  // The parent's history is not read, since it grows with the number of children.
+  const change = (changeOf: Parameters<typeof changeTransaction>[2]) => changeTransaction(store, id, changeOf, []);
   try {
-    const before = await changeTransaction(store, id, (parent) => {
+    const before = await change((parent) => {
       if (hasEnded(parent.state)) return null;
       const steps = [record, { name: CHILD_WAKE + parent.token, value: '' }];
       return isSuspended(parent) ? { steps, dueInMs: 0 } : { steps };
     });
-    if (before.owner !== null)
-      await changeTransaction(store, id, (parent) => (isSuspended(parent) ? { dueInMs: 0 } : null));
+    if (before.owner !== null) await change((parent) => (isSuspended(parent) ? { dueInMs: 0 } : null));
   } catch (error) {
     if (!isQuorateError(error, 'unknown-transaction')) throw error; // an operator has settled the parent long ago
   }

@@ -41,7 +41,7 @@ interface ChildHost {
 const MAX_ID_LENGTH = 128;
 
 /** Up to this many children are awaited by their own records, and more by the one record that each of them writes. */
-const MAX_AWAITED_RECORDS = 20;
+export const MAX_AWAITED_RECORDS = 20;
 
 /** How many children are asked to abort at once. */
 const ABORT_BATCH_SIZE = 50;
@@ -116,12 +116,12 @@ export class Children {
     return record === undefined ? undefined : endingOf(record);
   }
 
-  /** Compatibility: a coordinator of 1.0.0 ends a child without telling its parent, so the parent asks now and then. */
+  /** A crash in `settle` can end a child without telling its parent, so the parent asks now and then. */
   async #findEnding(step: ExecutedStep): Promise<ChildEnding | QuorateError | undefined> {
     const [ledger, id] = [this.#ledger, this.#idOf(step)];
     const recorded = this.#recordedEnding(step);
     if (recorded !== undefined || !ledger.isChildCheckDue || !this.#has(CHILD_STARTED, step)) return recorded;
-    const child = await ledger.callStore(() => this.#settings.store.get(id));
+    const child = await ledger.callStore(() => this.#settings.store.get(id, []));
     if (child !== null) return this.#endingIn(child);
     const message = `the child ${id} was deleted before its parent learned its result`;
     return new QuorateError('unknown-transaction', message, { outcome: 'unknown' });

@@ -2,7 +2,6 @@
  * Implements `continueAsNew`, which keeps a long-lived saga's history small by restarting the saga function with a new
  * input and an empty history.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
 import { ABORT, LISTEN, SUSPENSION, RUN, storedName } from '../records.ts';
 import type { StepRecord, TransactionStore } from '../store/store.ts';
 import { listEvents, withSlot, deduplicationKeyOf, parseEventQueues, eventRecordName } from './events.ts';
@@ -45,8 +44,6 @@ export async function continueAsNew(
   saga: AnySaga,
   next: Continuation,
 ): Promise<void> {
-  if (store.restart === undefined)
-    throw new QuorateError('not-supported', 'continueAsNew needs a store with the method restart');
   const name = storedName(saga.name, saga.options.version);
   for (;;) {
     ledger.forceStateWrite(); // ends the loop if the claim is lost, or an operator has aborted

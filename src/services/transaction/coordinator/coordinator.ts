@@ -16,7 +16,6 @@ import { storedName } from '../records.ts';
 import { isLocal, type LocalStore, type TransactionHistory } from '../store/store.ts';
 import { CHANGED, ENDED, flushWakes, wakeChannelOf, type WakeChannel } from '../store/wakes.ts';
 import { DeferredCreation } from './deferred-creation.ts';
-import { recordSagaStart, startupEndFor } from './compat.ts';
 import { needsAttentionError, rethrowToCaller } from './errors.ts';
 import { EventSender } from './event-sender.ts';
 import { Housekeeping } from './housekeeping.ts';
@@ -31,7 +30,7 @@ import {
 import { PollSchedule } from './poll-schedule.ts';
 import { enqueue, unknownTransaction } from './requests.ts';
 import { ResultReader } from './result-reader.ts';
-import { encodeInput, encodeEvent } from './results.ts';
+import { encodeInput } from './results.ts';
 import type { RunOutcome } from './execution-end.ts';
 import { SagaRun } from './run.ts';
 import { type AnySaga, type Saga, type SendEventOptions } from './saga.ts';
@@ -81,6 +80,7 @@ export class Coordinator implements AsyncDisposable {
   readonly #waiters: ResultWaiters;
   /** The poll loop and the public calls, which `close` waits for. */
   readonly #calls: StoreCalls;
+  #sendCount = 0;
   #isDraining = false;
   #isClosing = false;
   readonly #schedule: PollSchedule;
@@ -101,18 +101,16 @@ export class Coordinator implements AsyncDisposable {
     const settings = checkCoordinatorOptions(options);
     this.#calls = new StoreCalls(settings.clock, 'the coordinator');
     // A spread would give each coordinator's settings a new hidden class, and so deoptimize the code that reads them.
-    this.#options = Object.assign(settings, { abandoned: this.#calls.abandoned });
-    const { store, transactions, maxWaiting, clock, random } = this.#options;
+    this.#options = Object.assign(settings, { abandoned: this.#calls.abandoned, hasFreeSlot: () => this.#freeSlots > 0 });
+    const { store, maxWaiting, clock, random } = this.#options;
     this.#sender = new EventSender(this.#options);
     this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.flushAndStopIfAborted());
-    this.#sagas.add(transactions.map((definition) => ({ definition, listedAt: clock.now() })));
     this.#housekeeping = new Housekeeping(this.#options, this.#sagas);
     this.#coordinatorId = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
     this.#waiters = new ResultWaiters(maxWaiting);
     this.#results = new ResultReader(this.#options, this.#waiters, this.#runs);
     this.#schedule = new PollSchedule(this.#options);
     this.#wakes = wakeChannelOf(store);
-    if (transactions.length > 0) this.#listen();
     const hasClaims = (): boolean => this.#runs.size + this.#creations.size + this.#reservedSlots > 0;
     observeLease(clock, settings.leaseMs + settings.pollMs, hasClaims);
     const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#creations.size > 0;
@@ -129,7 +127,7 @@ export class Coordinator implements AsyncDisposable {
    */
   work(sagas: readonly AnySaga[]): SagaWorker {
     this.#requireOpen();
-    const added = checkSagas('sagas', sagas).map((definition) => ({ definition }));
+    const added = checkSagas(sagas).map((definition) => ({ definition }));
     this.#sagas.add(added);
     this.#listen();
     this.#schedule.pollAt(this.#options.clock.now());
@@ -141,7 +139,7 @@ export class Coordinator implements AsyncDisposable {
 
   /**
    * Starts a transaction, and waits for it to finish. It is idempotent: a call with the same id gets the same result
-   * and repeats no work. The input must be plain data that JSON can represent. Omit it if the saga's function takes no
+   * and repeats no work. The input must be plain data, dates or bigints. Omit it if the saga's function takes no
    * input.
    *
    * @param id - the transaction's id, such as an order number; at most 128 characters
@@ -192,7 +190,8 @@ export class Coordinator implements AsyncDisposable {
    * Starts a transaction. Once the promise resolves, the transaction is stored and continues even if this process ends.
    * It runs here if this process works on a saga of that name. Otherwise a worker picks it up.
    *
-   * @throws QuorateError with code `id-reused` if a transaction with this id has a different name or input
+   * @throws QuorateError with code `id-reused` if a transaction with this id has a different name or input, or
+ *   `not-encodable` or `too-large` if the input cannot be stored
    * @throws ClosedError; InvalidOptionError; what the store throws
    */
   start(definition: Saga<undefined>, id: string): Promise<void>;
@@ -210,8 +209,7 @@ export class Coordinator implements AsyncDisposable {
     this.#requireOpen();
     if (!isSaga(definition)) throw new InvalidOptionError('the transaction', definition, 'created by saga()');
     const name = storedName(definition.name, definition.options.version);
-    recordSagaStart(this.#sagas.byName.get(name), definition, this.#options.clock.now());
-    return { id, name, input: encodeInput(input, this.#options, name) };
+    return { id, name, input: encodeInput(input) };
   }
 
   #requireOpen(): void {
@@ -292,11 +290,11 @@ export class Coordinator implements AsyncDisposable {
 
   /**
    * Sends an event to a transaction, whichever process runs it. The transaction gets it from `step.select`, now or when
-   * it reaches that call. A call is safe to repeat. For several events with the same name, give each an `id`.
+   * it reaches that call. Give each event an `id`, so that the call is safe to repeat.
    *
-   * @param value - plain data, of at most a million bytes of JSON
-   * @returns `true` if the event is stored. `false` if the transaction has closed its inbox, ended or aborted. Without an `id`,
-   *   `false` if a timeout or another value came first, and the transaction does not wait for this name again.
+   * @param value - plain data, dates or bigints, of at most a million characters of JSON
+   * @returns `true` if the event is stored. `false` if the transaction has closed its inbox, ended or aborted.
+   * @throws QuorateError with code `id-reused` if the event has no `id`, and an equal one is stored
    * @throws QuorateError with code `unknown-transaction`, `too-large`, `not-encodable`, or `overloaded` at 1000 unread
    *   events
    * @throws ClosedError; InvalidOptionError; what the store throws
@@ -307,8 +305,9 @@ export class Coordinator implements AsyncDisposable {
     const { clock } = this.#options;
     const { id: eventId } = checkOptionKeys('send', checkOptions('options', options), 'id', this.#options);
     if (eventId !== undefined) checkName('id', eventId);
-    const result = encodeEvent(name, value, this.#options);
-    const send = (): Promise<boolean> => this.#sender.send(id, name, { result, id: eventId });
+    const result = encodeInput(value, `the event ${name}`);
+    const event = eventId === undefined ? { result, call: `${this.#coordinatorId}.${++this.#sendCount}` } : { result, id: eventId };
+    const send = (): Promise<boolean> => this.#sender.send(id, name, event);
     const isStored = await this.#calls.track(Promise.resolve(this.#creations.get(id)).then(send));
     const running = this.#runs.get(id);
     running?.run.notify();
@@ -447,14 +446,7 @@ export class Coordinator implements AsyncDisposable {
 
   #launch(saga: Registration, history: TransactionHistory, trace?: string, creation?: DeferredCreation): void {
     const { id } = history;
-    const { definition } = saga;
-    const startupEndsAt = startupEndFor(saga, history.ageMs, this.#options.clock.now());
-    const run = new SagaRun(
-      definition,
-      history,
-      startupEndsAt === undefined ? this.#options : { ...this.#options, startupEndsAt },
-      creation ?? null,
-    );
+    const run = new SagaRun(saga.definition, history, this.#options, creation ?? null);
     // After its lease expired, this process may have reclaimed a transaction that it is still running. The earlier run
     // must end first.
     const earlier = this.#runs.get(id);

@@ -20,7 +20,7 @@ import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { storedValue, stringifyValue, valueOf, type StoredValue } from '../stored-value.ts';
 import { TransactionAbortedError } from './errors.ts';
-import { errorKeys, type AnySaga } from './saga.ts';
+import type { AnySaga } from './saga.ts';
 
 /**
  * The stored form of a value that a step threw. The inherited `bigints` and `dates` list where `data` holds values of
@@ -38,17 +38,12 @@ export interface SerializedStepError extends Omit<StoredValue, 'value'> {
   readonly data?: unknown;
   readonly cause?: SerializedStepError;
   readonly errors?: readonly SerializedStepError[];
-  /** Whether some fields were omitted or truncated. */
-  readonly isPartial?: boolean;
-  /**
-   * Marks an error as complete even though `isPartial` is set. Compatibility: in that case `isPartial` is meant only
-   * for older releases, which read bigints and dates as strings.
-   */
-  readonly isWhole?: boolean;
+  /** Previous release: without this mark, 1.1.0 lets the function skip recorded steps after the error. */
+  readonly isPartial?: true;
 }
 
-/** Identifies a class in the option `errors`: by its key, or by its position and name in an array. */
-type ErrorClassId = { readonly key: string } | { readonly index: number; readonly name: string };
+/** Identifies a class in the option `errors`. Stored format: up to 1.1.0 the option could be an array, without keys. */
+type ErrorClassId = { readonly key: string } | { readonly name: string };
 
 /**
  * Limits on a stored error: nesting depth of causes and data, fields per object, characters per string, and total
@@ -76,8 +71,8 @@ const codecs = new WeakMap<AnySaga, StepErrorCodec>();
 /** Serializes the errors of a saga's steps, and restores them with their classes. */
 export class StepErrorCodec {
   readonly #prototypes = new Map<string, object>();
-  /** The prototypes of the option `errors`, in its order. */
-  readonly #declaredClasses: readonly { readonly prototype: object; readonly id: ErrorClassId }[];
+  /** The prototypes of the option `errors`, by key. */
+  readonly #declaredClasses: ReadonlyMap<string, object>;
 
   /**
    * Returns the saga's codec. It knows built-in classes, this package's classes, the `errors` option, and classes that
@@ -92,13 +87,9 @@ export class StepErrorCodec {
     const core = [QuorateError, ClosedError, InvalidOptionError, MalformedError, OverloadedError, TimeoutError];
     for (const { prototype } of [...platform, ...core, RequestError, FinalError, TransactionAbortedError])
       this.#register(prototype);
-    const { errors = [] } = options;
-    const keys = errorKeys.get(errors);
-    this.#declaredClasses = errors.map(({ name, prototype }, index) => ({
-      prototype: prototype as object,
-      id: keys === undefined ? { index, name } : { key: keys[index]! },
-    }));
-    for (const { prototype } of this.#declaredClasses) this.#register(prototype);
+    const declared = Object.entries(options.errors ?? {});
+    this.#declaredClasses = new Map(declared.map(([key, { prototype }]) => [key, prototype as object]));
+    for (const prototype of this.#declaredClasses.values()) this.#register(prototype);
   }
 
   #register(prototype: object): string[] {
@@ -108,48 +99,36 @@ export class StepErrorCodec {
     return classes;
   }
 
-  #nearestDeclared(prototype: object): ErrorClassId | null {
-    const declaredClass = prototypeChainOf(prototype).flatMap((ancestor) =>
-      this.#declaredClasses.filter((entry) => errorClassOf(entry.prototype) === errorClassOf(ancestor)),
-    );
-    return declaredClass[0]?.id ?? null;
-  }
-
-  /** Finds a stored class in the option `errors`. If a name is minified, the class's position in the array decides. */
-  #findDeclared(stored: ErrorClassId): object | undefined {
-    const wanted = 'key' in stored ? stored.key : stored.name;
-    const byName = this.#declaredClasses.find(({ id }) => ('key' in id ? id.key : id.name) === wanted)?.prototype;
-    const byIndex = 'key' in stored ? undefined : this.#declaredClasses[stored.index]?.prototype;
-    if (byIndex === undefined) return byName;
-    const { name } = byIndex.constructor;
-    if (name === wanted || isMinified(wanted)) return byIndex;
-    return byName ?? (isMinified(name) ? byIndex : undefined);
+  /** The key of a class's nearest ancestor in the option `errors`. */
+  #nearestDeclared(prototype: object): string | undefined {
+    const declared = [...this.#declaredClasses];
+    return prototypeChainOf(prototype).flatMap((ancestor) =>
+      declared.filter(([, listed]) => errorClassOf(listed) === errorClassOf(ancestor)),
+    )[0]?.[0];
   }
 
   /** The nearest known class of a stored error. The option `errors` overrules names, which a build may have changed. */
-  #prototypeOf(classes: readonly string[], declaredClass: SerializedStepError['listed']): object {
-    const base = declaredClass ? this.#findDeclared(declaredClass) : undefined;
+  #prototypeOf(classes: readonly string[], listed: SerializedStepError['listed']): object {
+    const base = listed ? this.#declaredClasses.get('key' in listed ? listed.key : listed.name) : undefined;
+    const baseKey = base && this.#nearestDeclared(base);
     for (const [index, name] of classes.entries()) {
-      const byName =
-        this.#prototypes.get(classes.slice(index).join()) ??
-        (declaredClass ? undefined : this.#findDeclared({ key: name }));
-      if (byName === undefined || (base && !prototypeChainOf(byName).map(errorClassOf).includes(errorClassOf(base))))
-        continue;
-      const isTrusted = declaredClass === undefined || !isMinified(name);
-      if (isTrusted || this.#nearestDeclared(byName) === this.#nearestDeclared(base ?? Error.prototype)) return byName;
+      const byName = this.#prototypes.get(classes.slice(index).join());
+      const key = byName && this.#nearestDeclared(byName);
+      // A class that was listed after the error was stored counts only if its key is the stored name.
+      const agrees = listed === undefined || key === baseKey || (base === undefined && classes.includes(key!));
+      const found = (agrees ? byName : undefined) ?? (base ? undefined : this.#declaredClasses.get(name));
+      if (found !== undefined) return found;
     }
     return base ?? Error.prototype;
   }
 
   store(error: unknown): SerializedStepError {
-    const thrown = this.#serialize(error, MAX_DEPTH);
-    const text = JSON.stringify(thrown);
+    const text = JSON.stringify(this.#serialize(error, MAX_DEPTH));
     const stored =
       text.length <= MAX_LENGTH
         ? (JSON.parse(text) as SerializedStepError)
         : this.#serialize(error, 0, { isTooLarge: true });
-    if (!isCompleteCopy(this.restore(stored), error)) return { ...stored, isPartial: true };
-    return hasBigintsOrDates(stored) ? { ...stored, isPartial: true, isWhole: true } : stored;
+    return { ...stored, isPartial: true };
   }
 
   /** Serializes an error whose class is in the option `errors`. */
@@ -158,27 +137,27 @@ export class StepErrorCodec {
   }
 
   isListed(error: unknown): boolean {
-    return isError(error) && this.#nearestDeclared(Object.getPrototypeOf(error) as object) !== null;
+    return isError(error) && this.#nearestDeclared(Object.getPrototypeOf(error) as object) !== undefined;
   }
 
   #serialize(error: unknown, depth: number, { isTooLarge = false } = {}): SerializedStepError {
-    if (!isError(error)) return storedData(toPlainData(error, Math.max(depth, 1)), { keepsDates: false });
+    if (!isError(error)) return storedData(toPlainData(error, Math.max(depth, 1)));
     const { name, message, cause, errors, details } = error as AggregateError & { readonly details?: unknown };
     const prototype = Object.getPrototypeOf(error) as object;
-    const declaredClass = this.#nearestDeclared(prototype);
+    const key = this.#nearestDeclared(prototype);
     const fields = {
       ...fieldsOf(error, errorKeysOf(error), depth),
       name,
       message: toPlainData(message, 0),
       ...(depth > 0 && isJson(details) && { details }),
-      ...(declaredClass !== null && !isTooLarge && storableFieldsOf(error)),
+      ...(key !== undefined && !isTooLarge && storableFieldsOf(error)),
     };
     const hasErrors = depth > 0 && Array.isArray(errors) && errors.every(isError);
     return {
       classes: this.#register(prototype),
       ...(isQuorateError(error) && { isQuorate: true }),
-      ...(this.#declaredClasses.length > 0 && { listed: declaredClass }),
-      ...storedData(fields, { keepsDates: declaredClass !== null }),
+      ...(this.#declaredClasses.size > 0 && { listed: key === undefined ? null : { key } }),
+      ...storedData(fields),
       ...(depth > 0 && cause !== undefined && { cause: this.#serialize(cause, depth - 1) }),
       ...(hasErrors && { errors: errors.slice(0, MAX_FIELDS).map((inner) => this.#serialize(inner, 0)) }),
     };
@@ -203,17 +182,11 @@ export class StepErrorCodec {
     return error;
   }
 
-  /**
-   * Explains why the restored error may send the saga function down a different path than the original, and how to fix
-   * that.
-   */
-  replayProblemOf(thrown: SerializedStepError): string | undefined {
+  /** Explains how the restored error may have sent the saga function down a different path than the original. */
+  replayHintOf(thrown: SerializedStepError): string {
     const missing = this.#findUnknownClass(thrown);
-    const differs = 'and the function now takes a different path';
-    if (missing !== undefined)
-      return `a step failed with a ${missing} in another process, ${differs}; add that class to the option errors of the saga`;
-    if (thrown.isPartial !== true || thrown.isWhole === true) return undefined;
-    return `the error of a step was stored without some fields, ${differs}; let it decide by the class, message, code or details`;
+    const cause = missing === undefined ? "a field that a step's error was stored without" : `the class ${missing}`;
+    return `. If the function is unchanged, it may depend on ${cause}; add the error's class to the option errors`;
   }
 
   /** A class of the error or its causes that this process does not know. */
@@ -224,20 +197,8 @@ export class StepErrorCodec {
   }
 }
 
-/**
- * Whether a class name looks minified. Compatibility: a class without a key is identified only by its name, and the
- * next build may give a minified name to another class.
- */
-function isMinified(name: string): boolean {
-  return name.length <= 3;
-}
-
-function hasBigintsOrDates({ bigints, dates, cause, errors = [] }: SerializedStepError): boolean {
-  return (bigints ?? dates) !== undefined || errors.concat(cause ?? []).some(hasBigintsOrDates);
-}
-
-function storedData(data: unknown, { keepsDates }: { readonly keepsDates: boolean }): SerializedStepError {
-  const { value, ...paths } = storedValue(data, keepsDates);
+function storedData(data: unknown): SerializedStepError {
+  const { value, ...paths } = storedValue(data);
   return { data: value, ...paths };
 }
 
@@ -273,19 +234,6 @@ function errorKeysOf(error: Error): string[] {
   return [...Object.keys(error), ...getters].filter((key) => key !== 'cause' && key !== 'stack');
 }
 
-/** Whether a copy, which has no cycles, has all the data of the original. */
-function isCompleteCopy(copy: unknown, original: unknown): boolean {
-  if (copy === original) return true;
-  if (isDate(copy)) return isDate(original);
-  if (typeof copy !== 'object' || copy === null || typeof original !== 'object' || original === null) return false;
-  if (!isError(original) && !Array.isArray(original) && !isPlain(original)) return false;
-  const keys = [...Object.getOwnPropertyNames(original), ...(isError(original) ? errorKeysOf(original) : [])];
-  return keys.every((key) => {
-    const stored = Object.hasOwn(copy, key) ? readProperty(copy, key) : undefined; // class getters could recurse forever
-    return key === 'stack' || key === '__proto__' || isCompleteCopy(stored, readProperty(original, key));
-  });
-}
-
 function isJson(value: unknown): boolean {
   try {
     return stringifyValue(value) !== '{}';
@@ -298,6 +246,7 @@ function isJson(value: unknown): boolean {
 function toPlainData(value: unknown, depth: number): unknown {
   if (typeof value === 'string') return value.slice(0, MAX_TEXT_LENGTH);
   if (['number', 'bigint', 'boolean'].includes(typeof value) || value === null) return value;
+  if (isDate(value)) return value;
   if (depth === 0 || typeof value !== 'object') return undefined;
   if (Array.isArray(value)) return value.slice(0, MAX_FIELDS).map((item) => toPlainData(item, depth - 1) ?? null);
   if (value instanceof Response) return fieldsOf(value, ['ok', 'status', 'statusText'], 0);

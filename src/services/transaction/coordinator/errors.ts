@@ -134,15 +134,15 @@ export function setErrorStep(error: unknown, step: string): void {
   if (isError(error)) stepByError.set(error, step);
 }
 
-/** An error as it is stored. The inherited `bigints` lists where `details` holds bigints. */
-export interface StoredError extends Pick<StoredValue, 'bigints'> {
+/** An error as it is stored. The inherited `bigints` and `dates` list where `details` holds values of those types. */
+export interface StoredError extends Omit<StoredValue, 'value'> {
   /** The step that threw the error. */
   readonly step?: string;
   readonly code: string;
   readonly message: string;
   readonly outcome: Outcome;
   readonly details?: unknown;
-  /** The step's serialized error, which is rethrown on replay. Compatibility: older coordinators do not store it. */
+  /** The step's serialized error, which is rethrown on replay. Stored format: 0.1.0 did not store it. */
   readonly thrown?: SerializedStepError;
 }
 
@@ -164,10 +164,10 @@ export function storedError(error: unknown): StoredError {
 /**
  * Rebuilds a stored error with its code, message, outcome and details. Its class is lost, unless it was a `FinalError`.
  */
-export function restoredError({ step, code, message, outcome, details, bigints = [] }: StoredError): QuorateError {
+export function restoredError({ step, code, message, outcome, details, ...paths }: StoredError): QuorateError {
   const error = code === 'final' ? new FinalError(message, { outcome }) : new QuorateError(code, message, { outcome });
   if (step !== undefined) setErrorStep(error, step);
-  return details === undefined ? error : Object.assign(error, { details: valueOf({ value: details, bigints }) });
+  return details === undefined ? error : Object.assign(error, { details: valueOf({ ...paths, value: details }) });
 }
 
 /** Rethrows the error of a wait for a transaction. An abort gets the stack of the waiting caller. */

@@ -2,10 +2,8 @@
  * Implements `Coordinator.send`. Each event name has a queue of numbered, write-once records (slots), and an event goes
  * into the first empty slot. See `events.ts`.
  */
-import { OverloadedError } from '../../../base/core/errors.ts';
+import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
-import { warn } from '../../../base/core/report.ts';
-import { MARK } from '../records.ts';
 import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.ts';
 import { listEvents, withSlot, deduplicationKeyOf, parseEventQueues, eventRecordName, timesOut } from './events.ts';
 import { History, type StoredEvent, type StoredWait } from './history.ts';
@@ -20,20 +18,17 @@ const MAX_UNREAD = 1000;
  */
 const [MAX_BATCH_SIZE, MAX_BATCH_LENGTH] = [200, 500_000];
 
-/** The encoded value of an event that was sent without one. */
-const NO_VALUE = '{}';
-
 /** An event passed to `send`. */
-type SentEvent = Pick<StoredEvent, 'id'> & { readonly result: string };
+type SentEvent = Pick<StoredEvent, 'id' | 'call'> & { readonly result: string };
 
 /** A call of `send` that has not settled. */
 interface PendingSend {
   readonly name: string;
-  event: SentEvent;
+  readonly event: SentEvent;
   /** Whether a write of the event has been attempted. */
   isWritten?: boolean;
   /** Whether the event was accepted, once a read has shown it. */
-  answer?: boolean | OverloadedError | undefined;
+  answer?: boolean | QuorateError | undefined;
   readonly resolve: (isAccepted: boolean) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -82,7 +77,7 @@ export class EventSender {
     for (let sends = batch; sends.length > 0; sends = sends.filter(({ answer }) => answer === undefined)) {
       await write(
         changeTransaction(this.#settings.store, id, (transaction) => {
-          const plan = new AppendPlan(transaction, this.#settings);
+          const plan = new AppendPlan(transaction);
           for (const send of sends) send.answer = plan.add(send);
           return plan.change;
         }),
@@ -105,13 +100,14 @@ function takeBatch(waiting: PendingSend[]): PendingSend[] {
 /** Decides, from one read of a transaction, which events to write into which slots. */
 class AppendPlan {
   readonly #transaction: TransactionHistory;
-  readonly #settings: CoordinatorSettings;
   readonly #history: History;
   readonly #waits: readonly StoredWait[];
   /** The stored queues, extended by the planned records. */
   readonly #queues: Map<string, StoredEvent[]>;
-  /** The keys of the stored events, oldest first. */
-  readonly #storedKeys: ReadonlySet<string>;
+  /** The keys of the stored events, each with its {@link StoredEvent.call} if that is known. */
+  readonly #storedKeys: ReadonlyMap<string, string | undefined>;
+  /** The last slot of each queue that a wait has taken. */
+  readonly #lastSlots: ReadonlyMap<string, number>;
   readonly #plannedKeys = new Set<string>();
   readonly #plannedNames = new Set<string>();
   readonly #records: StepRecord[] = [];
@@ -121,17 +117,17 @@ class AppendPlan {
   /** Set once an event must wait for the next read. Later events wait too, to keep their order. */
   #isComplete = false;
 
-  constructor(transaction: TransactionHistory, settings: CoordinatorSettings) {
+  constructor(transaction: TransactionHistory) {
     this.#transaction = transaction;
-    this.#settings = settings;
     this.#history = new History(transaction);
     this.#waits = this.#history.waits.filter(({ type }) => type === 'event');
     this.#queues = parseEventQueues(transaction.steps);
     const events = listEvents(this.#queues);
-    this.#storedKeys = new Set([
-      ...this.#history.run.received,
-      ...events.map(({ name, event }) => deduplicationKeyOf(name, event)),
+    this.#storedKeys = new Map([
+      ...this.#history.run.received.map((key) => [key, undefined] as const),
+      ...events.map(({ name, event }) => [deduplicationKeyOf(name, event), event.call] as const),
     ]);
+    this.#lastSlots = new Map(this.#history.takenEvents.sort(([, left], [, right]) => left - right));
     this.#nextSequence = events.length === 0 ? 0 : (events.at(-1)!.event.sequence ?? 0) + 1;
     this.#isOpen = ['open', 'committing'].includes(transaction.state) && !this.#history.isInboxClosed;
   }
@@ -145,24 +141,15 @@ class AppendPlan {
   add(send: PendingSend): PendingSend['answer'] {
     const { name } = send;
     const { id, ageMs } = this.#transaction;
-    if (!this.#isOpen) return this.#storedKeys.has(deduplicationKeyOf(name, send.event));
+    const key = deduplicationKeyOf(name, send.event);
+    if (!this.#isOpen) return this.#storedKeys.has(key) && this.#answerToRepeat(send, key);
     const isSelected = this.#history.listenedNames.includes(name);
     // A waiting `select` is woken for every event name, because a newer release of the saga may select more names.
     this.#isAwaited ||= this.#waits.some((wait) => wait.events !== undefined || wait.name === name);
     this.#isAwaited ||= isSelected && this.#history.cancelsStep(name);
+    if (this.#storedKeys.has(key)) return this.#answerToRepeat(send, key);
+    if (this.#isComplete || this.#plannedKeys.has(key)) return undefined;
     const { queue, unread, wait } = this.#statusOf(name);
-    const isExpected = isSelected || wait !== undefined;
-    // Without an id, the answer depends on the events before it, so those must be stored first.
-    const dependsOnOthers = send.event.id === undefined && (!isSelected || send.event.result === NO_VALUE);
-    if ((this.#isComplete ||= dependsOnOthers && this.#records.length > 0)) return undefined;
-    if (isExpected && send.isWritten !== true) this.#assignIdIfRepeated(send, queue.length + 1);
-    const key = deduplicationKeyOf(name, send.event);
-    if (this.#storedKeys.has(key)) {
-      if (isExpected && send.isWritten !== true && send.event.id === undefined) this.#warnOfRedelivery(name);
-      return true;
-    }
-    if (this.#plannedKeys.has(key)) return undefined;
-    if (send.event.id === undefined && queue.length > 0 && !isExpected) return false;
     if (unread >= MAX_UNREAD) return new OverloadedError(`the unread events ${name} of transaction ${id}`, MAX_UNREAD);
     const untilAgeMs = wait?.untilAgeMs ?? Infinity;
     // If the wait has already timed out, write its timeout marker now, and the event after the next read.
@@ -183,28 +170,19 @@ class AppendPlan {
   /** The records of one queue, the unread count, and the call of `step.event` that the next event would end. */
   #statusOf(name: string) {
     const queue = this.#queues.getOrInsert(name, []);
-    const unread = queue.slice(this.#history.lastSlotOf(name)).filter(({ result }) => result !== undefined).length;
+    const unread = queue.slice(this.#lastSlots.get(name)).filter(({ result }) => result !== undefined).length;
     const waits = this.#waits.filter(
       (wait) => !wait.events && wait.name === name && !queue.some((queued) => timesOut(queued, wait.untilAgeMs)),
     );
     return { queue, unread, wait: waits[unread] };
   }
 
-  /**
-   * Gives a repeated event an id, so that it is not dropped as a duplicate. This applies to an event with neither id
-   * nor value that follows an event of another name, as in "pause, resume, pause". The id is the event's queue
-   * position, so two processes that deliver the event concurrently store it only once.
-   */
-  #assignIdIfRepeated(send: PendingSend, slot: number): void {
-    const { name, event } = send;
-    if (event.id !== undefined || event.result !== NO_VALUE || !this.#storedKeys.has(deduplicationKeyOf(name, event)))
-      return;
-    if ([...this.#storedKeys].at(-1)!.startsWith(`${name} ${MARK}`)) return;
-    send.event = { ...event, id: `${MARK}${this.#history.run.number}.${slot}` };
-  }
-
-  #warnOfRedelivery(name: string): void {
-    const problem = `transaction ${this.#transaction.id} waits for another event ${name}, and one with an earlier value was taken as a redelivery`;
-    warn(this.#settings, 'unsafe-setting', `${problem}; pass the option id to send`);
+  /** Without an id, an equal event may be a redelivery or a second event, and only the caller knows which. */
+  #answerToRepeat({ name, event, isWritten }: PendingSend, key: string): true | QuorateError {
+    const isOwnWrite = isWritten === true && (this.#storedKeys.get(key) ?? event.call) === event.call;
+    if (event.id !== undefined || isOwnWrite) return true;
+    const problem = `transaction ${this.#transaction.id} already has an event ${name} with this value`;
+    const remedy = 'pass the option id to send: the same id for a repeat, and a new one for another event';
+    return new QuorateError('id-reused', `${problem}; ${remedy}`);
   }
 }

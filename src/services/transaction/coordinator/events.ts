@@ -7,6 +7,7 @@
 import { checksumOf } from '../checksum.ts';
 import { EVENT, MARK } from '../records.ts';
 import type { StepRecord } from '../store/store.ts';
+import { withoutDates } from '../stored-value.ts';
 import type { StoredEvent } from './history.ts';
 
 /** Longer event values are deduplicated by their checksum. */
@@ -38,8 +39,8 @@ export function parseEventQueues(records: readonly StepRecord[]): Map<string, St
   }
   for (const queue of queues.values()) {
     // If the closing marker took the slot of a batch's first event, the rest of that batch was written but refused, so
-    // hide it. Compatibility: other events after the marker stay: they come from senders on version 0.4.0, which ignore
-    // the marker and report the event as accepted.
+    // hide it. Stored format: other events after the marker stay. They come from senders on 0.4.0, which ignored
+    // the marker and reported the event as accepted.
     const last = queue.findIndex((event) => event?.isLast);
     if (last >= 0)
       for (let at = last + 1; at < queue.length; at++) if (queue[at]?.isBatched) queue[at] = CLOSING_MARKER;
@@ -67,7 +68,8 @@ export function withSlot(slot: number, event: StoredEvent): StoredEvent {
 /** The deduplication key of an event: its id, or else its value. */
 export function deduplicationKeyOf(name: string, { id, result = '', resultChecksum }: Partial<StoredEvent>): string {
   if (id !== undefined) return `${name} ${MARK}id ${id}`;
-  const value = result.length <= MAX_KEY_LENGTH ? result : checksumOf(result);
+  const text = withoutDates(result);
+  const value = text.length <= MAX_KEY_LENGTH ? text : checksumOf(text);
   return `${name} ${MARK}value ${resultChecksum ?? value}`;
 }
 

@@ -3,16 +3,15 @@ import { QuorateError } from '../../../base/core/errors.ts';
 import { asInterruption } from '../../../base/core/interruption.ts';
 import { onDeadline, sleepInBackground, waitAtMost, observeOrigin } from '../../../base/waiting/index.ts';
 import { fullReasonOf } from '../../../io/sql/errors.ts';
-import { pauseReasonOf } from './abort-causes.ts';
+import { holdsLocks, isBugInSaga } from './abort-causes.ts';
 import type { Backoff } from './paused-steps.ts';
 import { StepRunner } from './step-runner.ts';
-import { CodeChangeDetector } from './code-change-detector.ts';
-import { isUninitialized } from './compat.ts';
 import type { Continuation } from './continuation.ts';
-import { setErrorStep, restoredError, storedError } from './errors.ts';
-import type { EventRef, StepBeginRecord, StoredStepOutcome } from './history.ts';
+import { setErrorStep, restoredError } from './errors.ts';
+import type { StepBeginRecord, StoredStepOutcome } from './history.ts';
 import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.ts';
 import type { CoordinatorSettings } from './options.ts';
+import { Replay, REPLAY_MS } from './replay.ts';
 import { encodeResult, valueOf, type StoredResult } from './results.ts';
 import { createSagaStep, type SagaStepHost, type StepCall } from './saga-step.ts';
 import type { AnySaga, FunctionStepOptions } from './saga.ts';
@@ -21,15 +20,15 @@ import { MAX_IN_MEMORY_WAIT_MS, isPivot, mayHaveHappened, type Delivery, type Ex
 import { StepErrorCodec } from './error-codec.ts';
 import { OutcomeQueue } from './outcome-queue.ts';
 import { collectVotes, isHeld } from './votes.ts';
-import { warnOfRacedSelect, type Wait, type WaitCall } from './wait-call.ts';
+import { findRacedWait, type Wait, type WaitCall } from './wait-call.ts';
 import { Waits } from './waits.ts';
 import type { ExecutionEnd, Interruption } from './execution-end.ts';
 
-/** How long a saga function may take to replay its recorded steps. */
-const REPLAY_MS = 5000;
-
 /** The default of `maxHoldMs`: how long a step may keep its database transaction open until the saga's decision. */
 const HELD_BRANCH_MS = 60_000;
+
+/** A parent with more steps than this stays in memory for a moment while it waits for a child. */
+const LONG_HISTORY = 20;
 
 const ignore = (): void => {};
 
@@ -57,13 +56,11 @@ export class Execution {
   readonly #stepFactory: StepFactory;
   /** Steps whose outcome has not been delivered to the saga function, with their pending calls. */
   readonly #awaitedSteps = new Map<ExecutedStep, StepCall>();
-  readonly #codeChanges: CodeChangeDetector;
-  readonly #uncalledLabels: Set<string>;
+  readonly #replay: Replay;
   #runningCount = 0;
   #idleWaiters: (() => void)[] = [];
   #lastOrder: number;
   #lastDelivered: ExecutedStep | undefined;
-  #lastCalled: ExecutedStep | undefined;
   /** True if no step was called since the last outcome: the saga function may be awaiting other async work. */
   #mayBeComputing = false;
   #cancelReleaseTimer: Cancel = ignore;
@@ -73,11 +70,10 @@ export class Execution {
    */
   #storeFailure: () => void = ignore;
   #cancelFlushTimer: Cancel = ignore;
-  /** Why a replayed error may have sent the saga function down a different path. */
-  #replayProblem: string | undefined;
   #isParallel = false;
   #isReplayOnly = false;
   #hasTimedOut = false;
+  #hasThrown = false;
   #output: string | null = null;
   #interruption: Interruption | null = null;
   /** A failing step's request to suspend the saga until its retry. Takes effect once no other step is running. */
@@ -89,9 +85,8 @@ export class Execution {
     this.#ledger = ledger;
     this.#settings = settings;
     this.#lastOrder = ledger.history.lastOrder;
-    this.#uncalledLabels = new Set(ledger.history.labels);
     this.#stepFactory = new StepFactory(definition, ledger);
-    this.#codeChanges = new CodeChangeDetector(ledger);
+    this.#replay = new Replay(ledger.history, settings.clock);
     this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
     const outcomes = { onStepDone: this.#onStepDone.bind(this), onStepFailed: this.#onStepFailed.bind(this) };
     this.waits = new Waits(ledger, settings, { wake: this.#checkEnded, ...outcomes });
@@ -134,21 +129,21 @@ export class Execution {
     for (let delayMs = 0; ; delayMs = 20) {
       await this.untilIdle();
       await sleepInBackground(clock, delayMs); // lets the function reach its next step
-      const isComplete = this.#isIdle && this.uncalledLabels.length === 0;
+      const isComplete = this.#isIdle && this.#replay.isComplete;
       if (isComplete || this.#interruption !== null || clock.now() >= deadline) break;
     }
-    const hasReturned =
-      this.#output !== null && !this.#awaitsStep && !this.#codeChanges.skippedWait(this.uncalledLabels, true);
+    const hasReturned = this.#output !== null && !this.#awaitsStep && this.#replay.isComplete;
     return this.#interruption ?? (hasReturned ? { type: 'returned', output: this.#output! } : null);
   }
 
   /** Stops new steps from starting. `retry-later` waits for running steps, and other interruptions override it. */
   interrupt(interruption: Interruption): void {
     // A function that has returned in time commits, however long a compensation takes.
-    if (interruption.type === 'overdue' && this.#output !== null && !this.#awaitsStep) return;
+    if (interruption.type === 'overdue' && this.#output !== null && !this.#awaitsStep && this.#replay.isComplete) return;
     const overridesRetry = this.#interruption?.type === 'retry-later' && interruption.type !== 'retry-later';
     if (this.#hasEnded || (this.#interruption !== null && !overridesRetry)) return;
     this.#interruption = interruption;
+    this.#replay.stopWaiting();
     this.#checkEnded();
   }
 
@@ -183,7 +178,7 @@ export class Execution {
 
   /** Steps that have a record, and that the function has not called. */
   get uncalledLabels(): readonly string[] {
-    return [...this.#uncalledLabels];
+    return this.#replay.uncalledLabels;
   }
 
   /** Suspends the saga for a step's retry, once the parallel steps have got as far as they can. */
@@ -224,7 +219,6 @@ export class Execution {
     const hasReturned = this.#output !== null && this.waits.paused.isEmpty;
     if (this.#output !== null) this.waits.clear();
     if (!this.waits.isEmpty || !this.waits.paused.isEmpty) this.#checkWaits();
-    if (this.#isIdle && (this.#output ?? this.waits.eventCalls.problem) !== undefined) this.#checkDeterminism();
     if (this.#isIdle) this.#interruption ??= this.#pendingRetry;
     const end = this.#interruption ?? (hasReturned ? ({ type: 'returned', output: this.#output! } as const) : null);
     if (end === null || this.#hasEnded || (!this.#isIdle && (end.type === 'retry-later' || end.type === 'returned')))
@@ -245,8 +239,9 @@ export class Execution {
     if (!this.#isIdle || waits.dueInMs <= MAX_IN_MEMORY_WAIT_MS || waits.paused.hasBackoff || this.#requestedRetry)
       return;
     // The function may be awaiting async work outside a step, so allow time for that before the release.
-    const computingMs = waits.areAwaited ? Number(this.#mayBeComputing) * MAX_IN_MEMORY_WAIT_MS : REPLAY_MS;
-    const holdMs = Math.max(computingMs, this.#holdMs);
+    // A replay costs more than a short wait for a child, once the history is long.
+    const staysForChild = this.steps.length > LONG_HISTORY && !waits.paused.isEmpty && this.#settings.hasFreeSlot?.();
+    const holdMs = Math.max(this.#mayBeComputing || staysForChild ? MAX_IN_MEMORY_WAIT_MS : 0, this.#holdMs);
     const release = (): void => void (this.#isIdle && this.interrupt({ type: 'wait' }));
     if (holdMs === 0) this.#interruption = { type: 'wait' };
     else this.#cancelReleaseTimer = onDeadline(this.#settings.clock, holdMs, release);
@@ -258,38 +253,44 @@ export class Execution {
   }
 
   #onReturn(value: unknown): void {
-    this.#markOutcomeActedOn();
-    this.#output = encodeResult('the transaction', value, this.#settings, this.#definition.name);
+    this.#output = encodeResult('the transaction', value);
     if (!this.#awaitsStep) this.#cancelFlushTimer();
+    if (!this.#isReplayOnly && !this.#replay.isComplete) void this.#track(() => this.#requireReplay());
     this.#checkEnded();
   }
 
   readonly #continueAsNew = (input: string): void => {
-    this.waits.eventCalls.warnOfUnread();
-    this.#markOutcomeActedOn();
     this.continuation ??= { input, consumedEvents: this.waits.readRecords() };
     for (const step of this.#waitSteps.keys()) this.#awaitedSteps.delete(step); // their events are for the next run
     this.#onReturn(undefined);
   };
 
   #onThrow(error: unknown): void {
-    this.#markOutcomeActedOn();
     if (this.#isReplayOnly) return;
-    const mayBeStartupError = this.#settings.startupEndsAt !== undefined && storedError(error).step === undefined;
-    // Retry later if the program may still be initializing. If the history has steps that this run has not reached, an
-    // earlier run got further, so any error is attributed to incomplete startup.
-    if (
-      mayBeStartupError &&
-      (isUninitialized(error) || (this.#uncalledLabels.size > 0 && this.#replayProblem === undefined))
-    ) {
-      this.runner.postpone(error);
-      return this.#checkEnded();
-    }
-    const hasNewOutcome = this.#lastOrder !== this.#ledger.history.lastOrder;
-    const replay = this.#replayProblem === undefined ? { uncalledLabels: this.uncalledLabels, hasNewOutcome } : null;
-    const problem = pauseReasonOf(this.#definition, this.#ledger, error, replay);
-    if (problem !== undefined) this.#suspendForOperator(problem);
-    else if (this.#checkDeterminism()) this.interrupt({ type: 'threw', error });
+    this.#hasThrown = true;
+    const abort = (): void => void (this.#interruption ?? this.interrupt({ type: 'threw', error }));
+    if (this.#ledger.state === 'open' && isBugInSaga(this.#definition, error))
+      this.#onBug(`its function throws: ${fullReasonOf(error)}; deploy a fixed function, or abort it`, error);
+    else if (this.#replay.isComplete) this.interrupt({ type: 'threw', error });
+    else void this.#track(() => this.#requireReplay().then(abort));
+  }
+
+  /** Gives the function time to call its remaining recorded steps, and stops it if it does not. */
+  async #requireReplay(): Promise<void> {
+    await this.#replay.catchUp();
+    this.#onBug(this.#replay.skippedSteps);
+  }
+
+  /** If there is a problem, pauses the saga until a retry, or aborts it to release its locks. */
+  #onBug(problem: string | undefined, error?: unknown): void {
+    if (problem === undefined || this.#interruption !== null) return;
+    const ledger = this.#ledger;
+    const { history } = ledger;
+    const missesPivot = history.hasOpenPivot && !this.isAtPivot;
+    if (!this.#isReplayOnly && !missesPivot && holdsLocks({ steps: this.steps, history }))
+      return this.interrupt({ type: 'threw', error: error ?? new QuorateError('failed', problem) });
+    ledger.lastError = error;
+    this.interrupt({ type: 'retry-later', attempts: ledger.attempts + 1, problem, isFinal: true });
   }
 
   /** Stores the last step failure, which was left unrecorded for a retry, when the transaction aborts instead. */
@@ -310,94 +311,71 @@ export class Execution {
 
   readonly #callWait = (call: StepCall, request: Wait): void => {
     const step = this.#createStep(`${request.name} (${request.type})`, ignore, {});
-    const wait = { ...request, step, promise: call.promise };
-    if (wait.type === 'select' && this.#ledger.history.hasOtherEvents(step.label, wait.events!)) {
-      const problem = `its function has changed, and ${step.label} began with other events; run it with the earlier function`;
-      return this.#isReplayOnly ? undefined : this.#suspendForOperator(problem);
-    }
-    const open =
-      wait.type === 'select' ? [...this.#awaitedSteps.keys()].flatMap((one) => this.#waitSteps.get(one) ?? []) : [];
-    warnOfRacedSelect(this.#definition.name, wait, open, this.#settings);
-    this.#waitSteps.set(step, wait);
-    const { previous, isReplaced } = wait.type === 'event' ? this.waits.eventCalls.add(wait) : {};
-    if (previous && isReplaced) {
-      this.#awaitedSteps.delete(previous);
-      this.waits.remove(previous);
-    } else if (previous && this.#awaitedSteps.has(previous) && previous.cause !== step.cause)
-      this.#suspendForOperator(
-        `it waits for ${wait.name} while an earlier wait for that event is open; await the earlier promise again, or use another name`,
-      );
-    this.#call(step, call, isReplaced ? previous?.label : undefined);
+    this.#waitSteps.set(step, { ...request, step });
+    const replaced = this.#ledger.history.beginRecordOf(step.label)?.replaces;
+    if (replaced !== undefined)
+      for (const earlier of this.#awaitedSteps.keys()) if (earlier.label === replaced) this.#awaitedSteps.delete(earlier);
+    this.#call(step, call);
   };
 
-  #call(step: ExecutedStep, call: StepCall, replaces?: string): void {
+  #call(step: ExecutedStep, call: StepCall): void {
     observeOrigin(this.#settings.clock, () => `the step ${step.label} of ${this.#definition.name}`);
-    this.#uncalledLabels.delete(step.label);
     this.#awaitedSteps.set(step, call);
-    this.#lastCalled = step;
     this.#mayBeComputing = false;
-    this.#isParallel ||= this.#awaitedSteps.size > 1 || this.#waitSteps.has(step);
-    const problem = this.#codeChanges.movedStep(step);
-    if (problem !== undefined) this.#suspendForOperator(problem);
+    const wait = this.#waitSteps.get(step);
+    this.#isParallel ||= this.#awaitedSteps.size > 1 || wait !== undefined;
+    const problem = this.#replay.add(step, wait);
+    // An abort needs the results of steps, but not the events of a `select`.
+    if (problem !== undefined) return this.#isReplayOnly && wait ? undefined : this.#onBug(problem);
     const outcome = this.#ledger.history.outcomeOf(step.label);
-    if (outcome === undefined) void this.#begin(step, replaces);
-    else this.#replay(step, outcome);
+    if (outcome === undefined) void this.#begin(step);
+    else this.#deliverStored(step, outcome);
   }
 
   #createStep(name: string, action: unknown, options: FunctionStepOptions<unknown>): ExecutedStep {
-    this.#markOutcomeActedOn();
     return this.#stepFactory.create(name, action, options, this.#lastDelivered);
   }
 
-  /** Records that the saga function is acting on the outcome that it has just received. */
-  #markOutcomeActedOn(): void {
-    if (this.#lastDelivered && !this.#outcomeQueue.isIdle) this.#lastDelivered.wasOutcomeActedOn = true;
-  }
-
-  /** Whether the function may continue: neither a code change nor a restored error has changed its path. */
-  #checkDeterminism(next?: ExecutedStep): boolean {
-    const isDeciding = next === undefined || isPivot(next);
-    const isReversible = !isDeciding && next.branch.cancel !== undefined;
-    const skipped = isReversible ? undefined : this.#codeChanges.skippedWait(this.uncalledLabels, isDeciding);
-    const problem =
-      this.#replayProblem !== undefined && this.#uncalledLabels.size > 0
-        ? this.#replayProblem
-        : (skipped ?? this.waits.eventCalls.problem);
-    if (problem !== undefined) this.#suspendForOperator(problem);
-    return problem === undefined;
-  }
-
-  #suspendForOperator(problem: string): void {
-    this.interrupt({ type: 'retry-later', attempts: this.#ledger.attempts + 1, problem, isFinal: true });
-  }
-
-  async #begin(step: ExecutedStep, replaces?: string): Promise<void> {
+  async #begin(step: ExecutedStep): Promise<void> {
     if (this.#interruption !== null || this.#hasEnded) return;
     this.#cancelFlushTimer();
     this.#storeFailure();
-    const { cause, label } = step;
+    const { cause } = step;
     const isRacing = cause !== undefined && this.#awaitedSteps.keys().next().value!.cause !== cause;
     const beginRecord: StepBeginRecord = {
       ...this.#stepFactory.metadataOf(step),
       ...(isRacing && { after: cause.label }),
-      replaces,
     };
     const wait = this.#waitSteps.get(step);
     await this.#track(async () => {
-      const { lastOrder } = this.#ledger.history;
-      // The extra 0.5 queues this step after all stored outcomes, and before any new outcome.
-      if (this.#ledger.isResumed || wait !== undefined)
-        await new Promise<void>((resolve) => this.#outcomeQueue.add(lastOrder + 0.5, resolve));
-      if (this.#isReplayOnly) await this.runner.recall(step);
-      else if (step.hasOtherKind || this.#ledger.history.isOtherThanChild(label, step.child !== undefined))
-        this.#suspendForOperator(`${label} began as another kind of step; run it with the earlier function`);
-      else if (this.#checkDeterminism(step)) {
-        const isDeciding = isPivot(step) && this.#ledger.state === 'open' && !this.isAtPivot;
-        if (isDeciding && this.steps.some(isHeld)) await collectVotes(this.#ledger.id, this.steps);
-        if (wait !== undefined && this.#interruption === null) this.runner.startCompensations();
-        await (wait === undefined ? this.runner.run(step, beginRecord) : this.waits.begin(wait, beginRecord));
+      if (this.#ledger.isResumed || wait !== undefined) await this.#afterStoredOutcomes();
+      if (this.#isReplayOnly) return this.runner.recall(step);
+      if (!this.#replay.allows(step)) {
+        await this.#requireReplay();
+        await this.#afterStoredOutcomes();
       }
+      if (this.#interruption !== null || this.#hasThrown) return;
+      if (wait !== undefined) return this.#beginWait(wait, beginRecord);
+      const problem = this.#replay.otherKindOf(step);
+      if (problem !== undefined) return this.#onBug(problem);
+      const isDeciding = isPivot(step) && this.#ledger.state === 'open' && !this.isAtPivot;
+      if (isDeciding && this.steps.some(isHeld)) await collectVotes(this.#ledger.id, this.steps);
+      await this.runner.run(step, beginRecord);
     });
+  }
+
+  #afterStoredOutcomes(): Promise<void> {
+    // The extra 0.5 queues the caller after all stored outcomes, and before any new outcome.
+    return new Promise((resolve) => this.#outcomeQueue.add(this.#ledger.history.lastOrder + 0.5, resolve));
+  }
+
+  async #beginWait(wait: WaitCall, beginRecord: StepBeginRecord): Promise<void> {
+    if (!this.#awaitedSteps.has(wait.step)) return; // it was replaced, or the saga continues as new
+    const open = wait.type === 'sleep' ? [] : [...this.#awaitedSteps.keys()].flatMap((step) => this.#waitSteps.get(step) ?? []);
+    const problem = findRacedWait(wait, open);
+    if (problem !== undefined) return this.#onBug(problem);
+    this.runner.startCompensations();
+    await this.waits.begin(wait, beginRecord);
   }
 
   /** Counts `work` as running until it ends. Never rejects. */
@@ -416,13 +394,13 @@ export class Execution {
   #interruptOnError(error: unknown): void {
     if (error instanceof ClaimLostError) return this.interrupt({ type: 'lost' });
     // Other errors, such as from a branch's vote or the user's `isFinal` callback, count as thrown by the saga.
-    if (!(error instanceof NotCommittedError)) return this.interrupt({ type: 'threw', error });
+    if (!(error instanceof NotCommittedError)) return this.#onThrow(error);
     // The function may have received a result that was rolled back, so restart it from the stored history.
     const problem = `a step did not commit: ${fullReasonOf(error)}`;
     this.interrupt({ type: 'retry-later', attempts: this.#ledger.attempts + 1, problem });
   }
 
-  #replay(step: ExecutedStep, outcome: StoredStepOutcome): void {
+  #deliverStored(step: ExecutedStep, outcome: StoredStepOutcome): void {
     const { error } = outcome;
     const value = valueOf(outcome);
     Object.assign(step, { hasOutcome: true, result: value, slot: outcome.slot });
@@ -430,7 +408,7 @@ export class Execution {
       if (error === undefined) return this.#deliver(step, { value });
       if (error.thrown === undefined) return this.#deliver(step, { thrown: restoredError(error) });
       const errorCodec = StepErrorCodec.of(this.#definition);
-      this.#replayProblem ??= errorCodec.replayProblemOf(error.thrown);
+      this.#replay.errorHint ??= errorCodec.replayHintOf(error.thrown);
       this.#deliver(step, { thrown: errorCodec.restore(error.thrown) });
     });
   }
@@ -484,14 +462,12 @@ export class Execution {
 
   #deliver(step: ExecutedStep, delivery: Delivery): void {
     const call = this.#awaitedSteps.get(step);
-    if (call === undefined) return; // a later wait has replaced this one
+    if (call === undefined) return; // it was replaced, or the saga continues as new
     this.#awaitedSteps.delete(step);
     const wait = this.#waitSteps.get(step);
-    if (wait) wait.delivery = { readers: wait.promise.readers, isOvertaken: this.#lastCalled?.cause !== step.cause };
     this.#lastDelivered = step;
-    this.#mayBeComputing ||= wait?.events !== undefined || call.promise.isUsed;
-    if ('value' in delivery)
-      return call.resolve(wait?.events ? this.waits.inbox.deliver(delivery.value as EventRef[]) : delivery.value);
+    this.#mayBeComputing = true;
+    if ('value' in delivery) return call.resolve(wait ? this.waits.deliver(wait, delivery.value) : delivery.value);
     if (wait === undefined) this.waits.markCancellation(step, delivery.thrown);
     setErrorStep(delivery.thrown, step.label);
     call.reject(delivery.thrown);

@@ -12,7 +12,7 @@ import { checkResponse, isNonRetryable } from './errors.ts';
 import { watchForHang } from './hung-calls.ts';
 import type { SagaLedger } from './ledger.ts';
 import type { CoordinatorSettings } from './options.ts';
-import type { SagaOptions } from './saga.ts';
+import type { RetryOptions } from './saga.ts';
 import { requestedDelayMs, createStepContext, stepBackoffMs, type ExecutedStep } from './step.ts';
 import { isHeld } from './votes.ts';
 import { traceStep } from './traced.ts';
@@ -56,7 +56,7 @@ export async function finishSteps(
   ledger: SagaLedger,
   settings: CoordinatorSettings & {
     readonly saga: string;
-    readonly options: Required<SagaOptions>;
+    readonly options: RetryOptions;
     readonly signal: AbortSignal;
   },
 ): Promise<FinishResult> {

@@ -10,7 +10,6 @@ import {
   ABORT,
   BEGIN,
   CHILD_ENDED,
-  EVENT,
   finishedMark,
   LISTEN,
   MARK,
@@ -22,14 +21,14 @@ import {
 } from '../records.ts';
 import type { StepRecord, TransactionHistory } from '../store/store.ts';
 import type { StoredResult } from './results.ts';
-import type { StepTrait, Effect, StepProgress } from './step.ts';
+import { mayHaveHappened, type StepTrait, type Effect, type StepProgress } from './step.ts';
 
 /**
  * The saga's timeout is stored in the first begin record, outcome or suspension record of each run, and again whenever
  * it changes.
  */
 export interface StoredTimeout {
-  /** The transaction's timeout, or `null` for none. Compatibility: older coordinators do not store it. */
+  /** The transaction's timeout, or `null` for none. Stored format: absent before 1.0.0. */
   readonly sagaTimeoutMs?: number | null | undefined;
 }
 
@@ -51,7 +50,10 @@ export interface StepBeginRecord extends StepMetadata {
    */
   readonly after?: string;
   readonly wait?: StoredWait;
-  /** The label of an earlier wait for the same event, which lost its race and is replaced by this wait. */
+  /**
+   * Stored format: up to 1.1.0, a call of `step.event` could take over from an earlier one that had lost a race. This is
+   * the label of that earlier call.
+   */
   readonly replaces?: string | undefined;
   /** The deadline of a step with `timeoutMs`, in milliseconds since the transaction was created. */
   readonly untilAgeMs?: number | undefined;
@@ -84,6 +86,8 @@ export interface StoredEvent {
   readonly resultChecksum?: string;
   /** The id that the sender passed to `send`, for deduplication. */
   readonly id?: string | undefined;
+  /** Identifies the call of `send` that stored an event without an `id`. */
+  readonly call?: string | undefined;
   /** Orders the events of all names. Absent for the first. */
   readonly sequence?: number | undefined;
   /** The event's position in the queue for its name. Absent for slot 1. */
@@ -105,7 +109,7 @@ export interface StoredRun {
   readonly received: readonly string[];
 }
 
-/** How a step ended. Compatibility: older coordinators store only `value`, or `error` and `hadEffect`. */
+/** How a step ended. Stored format: 0.1.0 stored only `value`, or `error` and `hadEffect`. */
 export interface StoredStepOutcome extends StoredResult, StepMetadata {
   /** The position of this outcome in the order in which the saga function received outcomes. */
   readonly order?: number;
@@ -142,8 +146,8 @@ export class History {
   /** The highest `order` among the stored outcomes. */
   readonly lastOrder: number = 0;
   /**
-   * Compatibility: whether steps may have begun without a record: true if an earlier claim stored nothing, as happens
-   * with older coordinators.
+   * Whether steps may have begun without a record: true if an earlier claim stored nothing, as after a crash during a
+   * step that shares its database transaction with the records.
    */
   readonly mayHaveUnrecordedSteps: boolean;
   /**
@@ -195,7 +199,7 @@ export class History {
     this.mayHaveUnrecordedSteps = new Set([...claims, ...this.#suspensions.keys()]).size < token - this.run.firstToken;
     const lastSuspendedClaim = Math.max(0, ...this.#suspensions.keys());
     this.childCheckAgeMs = this.#suspensions.get(lastSuspendedClaim)?.childCheckAgeMs;
-    // Compatibility: older coordinators release a claim without a suspension record, and only increment `attempts`.
+    // Stored format: 0.1.0 released a claim without a suspension record, and only incremented `attempts`.
     // Those claims were not lost.
     const unrecordedSuspensions = Math.max(attempts - (this.#suspensions.get(lastSuspendedClaim)?.attempts ?? 0), 0);
     const lostClaimCount = token - Math.max(lastSuspendedClaim + 1, ...claims) - unrecordedSuspensions;
@@ -255,10 +259,19 @@ export class History {
 
   /** The waits that have begun and have no outcome. */
   get waits(): readonly StoredWait[] {
+    return this.#waitRecords.flatMap(([label, wait]) => (this.#outcomes.has(label) ? [] : wait));
+  }
+
+  get #waitRecords(): (readonly [label: string, wait: StoredWait])[] {
     const replaced = new Set(Array.from(this.#beginRecords.values(), ({ replaces }) => replaces));
-    return [...this.#beginRecords].flatMap(([label, { wait }]) =>
-      this.#outcomes.has(label) || replaced.has(label) ? [] : (wait ?? []),
-    );
+    return [...this.#beginRecords].flatMap(([label, { wait }]) => (wait && !replaced.has(label) ? [[label, wait] as const] : []));
+  }
+
+  /** Whether a pivot has begun, has no outcome, and may have happened. */
+  get hasOpenPivot(): boolean {
+    const isOpen = (label: string): boolean =>
+      !this.#outcomes.has(label) && mayHaveHappened(this.progressOf(label)!.effect);
+    return this.labels.some((label) => this.traitsOf(label)?.includes('pivot') === true && isOpen(label));
   }
 
   /** The reason that an operator gave for an abort, if one was requested while the saga was running or committing. */
@@ -275,11 +288,13 @@ export class History {
     return [...this.#beginRecords.values()].some(({ wait }) => wait?.events?.length === 0);
   }
 
-  /** The events that `select` and `closeInbox` have taken. */
-  get selectedEvents(): EventRef[] {
-    return [...this.#outcomes].flatMap(([label, { value }]) =>
-      this.#beginRecords.get(label)?.wait?.events ? (value as EventRef[]) : [],
-    );
+  /** The events that waits have taken. */
+  get takenEvents(): EventRef[] {
+    return this.#waitRecords.flatMap(([label, { type, name, events }]): EventRef[] => {
+      const outcome = this.#outcomes.get(label);
+      if (type === 'sleep' || outcome === undefined || outcome.error !== undefined) return [];
+      return events ? (outcome.value as EventRef[]) : [[name, outcome.slot ?? 1]];
+    });
   }
 
   /**
@@ -292,34 +307,10 @@ export class History {
     return stored !== undefined && !stored.some((name) => events.includes(name));
   }
 
-  /** The last slot that a wait for this event has taken, or 0. */
-  lastSlotOf(name: string): number {
-    let last = 0;
-    for (const [label, { error, value, slot = 1 }] of this.#outcomes) {
-      const wait = this.#beginRecords.get(label)?.wait;
-      if (error !== undefined || wait?.type !== 'event') continue;
-      const taken: EventRef[] = wait.events ? (value as EventRef[]) : [[wait.name, slot]];
-      for (const [takenName, takenSlot] of taken) if (takenName === name) last = Math.max(last, takenSlot);
-    }
-    return last;
-  }
-
-  /**
-   * Whether changed code must not skip this wait: a sleep that has not ended, or an event that has not arrived. Before
-   * a decision, the function must also have read the event, whose value may be a rejection.
-   */
-  isBlocking(label: string, ageMs: number, isDeciding: boolean): boolean {
-    const wait = this.#beginRecords.get(label)?.wait;
-    if (wait === undefined || this.progressOf(label)!.effect === 'done') return false;
-    if (wait.type === 'sleep') return ageMs < wait.untilAgeMs!;
-    const event = this.#markers.get(EVENT + wait.name);
-    return isDeciding || event === undefined || (JSON.parse(event) as StoredEvent).result === undefined;
-  }
-
   /**
    * Returns a step's traits (`confirm`, `cancel`, `pivot`), as stored when the step began and when it ended. Different
-   * releases of the program may have written these two records. Compatibility: `undefined` if an older coordinator ran
-   * the step, or the step never ran.
+   * releases of the program may have written these two records. `undefined` if the step never ran. Stored
+   * format: 0.1.0 stored no traits.
    */
   traitsOf(label: string): readonly StepTrait[] | undefined {
     const [first, last] = [this.#beginRecords.get(label)?.duties, this.#outcomes.get(label)?.duties];
@@ -332,15 +323,14 @@ export class History {
     return record !== undefined && (record.child !== undefined) !== isChild;
   }
 
-  /**
-   * Whether a step was stored as another kind of branch. Compatibility: older coordinators store neither kind nor
-   * traits.
-   */
+  /** The kind of built-in branch that a step was stored as. */
+  kindOf(label: string): BranchKind | undefined {
+    return (this.#outcomes.get(label) ?? this.#beginRecords.get(label))?.kind;
+  }
+
+  /** Whether a step was stored as another kind of branch. A record without traits has no kind either. */
   hasOtherKind(label: string, kind: BranchKind | undefined): boolean {
-    const metadata = [this.#outcomes.get(label), this.#beginRecords.get(label)].find(
-      (record) => record?.duties !== undefined,
-    );
-    return metadata !== undefined && metadata.kind !== kind;
+    return this.traitsOf(label) !== undefined && this.kindOf(label) !== kind;
   }
 
   /** The recorded progress of a step, or `undefined` if it has no record. */

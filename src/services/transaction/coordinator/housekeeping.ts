@@ -1,5 +1,4 @@
 import { parseStoredName } from '../records.ts';
-import { overdueNamesByCount } from '../store/fallbacks.ts';
 import { needsAttentionError } from './errors.ts';
 import type { CoordinatorSettings } from './options.ts';
 import type { Registrations } from './workers.ts';
@@ -32,18 +31,18 @@ export class Housekeeping {
   async runIfDue(now: number, isFull = false): Promise<void> {
     this.#atCapacity = isFull ? (this.#atCapacity ?? { since: now, isReported: false }) : undefined;
     if (now - this.#ranAt < HOUSEKEEPING_INTERVAL_MS) return;
-    const { store, keepMs, leaseMs, report, hasTransactionsOption } = this.#settings;
+    const { store, keepMs, leaseMs, report } = this.#settings;
     this.#ranAt = now;
     // Only workers delete old transactions, because a process that only starts sagas may be configured with a different
     // `keepMs`.
-    const shouldClean = hasTransactionsOption || this.#sagas.byName.size > 0;
+    const shouldClean = this.#sagas.byName.size > 0;
     if (shouldClean && (await store.clean(keepMs, CLEAN_BATCH_SIZE)) === CLEAN_BATCH_SIZE) {
       this.#ranAt = -Infinity; // there are more: the next poll continues
       return;
     }
     // Just after startup, the program may not have registered all its sagas with `work` yet.
-    if (!hasTransactionsOption && now - this.#openedAt < HOUSEKEEPING_INTERVAL_MS) return;
-    const overdue = await (store.overdueNames?.(leaseMs) ?? overdueNamesByCount(store, leaseMs));
+    if (now - this.#openedAt < HOUSEKEEPING_INTERVAL_MS) return;
+    const overdue = await store.overdueNames(leaseMs);
     this.#reportIfFull(now, overdue);
     const missing = overdue.filter((name) => !this.#sagas.byName.has(name));
     const added = missing.filter((name) => !this.missingSagas.includes(name));
@@ -62,7 +61,7 @@ export class Housekeeping {
     full.isReported = true;
     const { maxRunning, report } = this.#settings;
     const problem = `transactions "${names.join('", "')}" are overdue, and this coordinator has been at maxRunning (${maxRunning}) for ${Math.round((now - full.since) / 1000)} s`;
-    const message = `${problem}; raise maxRunning or add workers. If a step awaits another saga, start that saga and wait for an event from it instead`;
+    const message = `${problem}; raise maxRunning or add workers. If a step awaits another saga, use step.child instead`;
     report.full(null, message, needsAttentionError(message));
   }
 

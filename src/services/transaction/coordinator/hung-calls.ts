@@ -5,7 +5,6 @@ import { after, linkAbort, sleepInBackground, unlessAborted } from '../../../bas
 import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { storableReason } from '../../../io/sql/table.ts';
 import { RETRY } from '../records.ts';
-import { readWokenIds } from '../store/fallbacks.ts';
 import { needsAttentionError } from './errors.ts';
 import type { SagaLedger } from './ledger.ts';
 import type { CoordinatorSettings } from './options.ts';
@@ -43,7 +42,7 @@ export async function watchForHang(
     await ledger.write({ problem: storableReason(problem) });
     const retry = [{ id: ledger.id, wakeOn: [RETRY + ledger.token] }];
     for (; !signal.aborted; await sleepInBackground(clock, CHECK_MS, signal))
-      if ((await readWokenIds(store, retry).catch(() => [])).length > 0 && !signal.aborted)
+      if ((await store.woken(retry).catch(() => [])).length > 0 && !signal.aborted)
         return retried.abort(
           asInterruption(new QuorateError('interrupted', 'an operator has retried the transaction')),
         );

@@ -18,7 +18,7 @@ import {
   type RecallingBranch,
 } from '../branch.ts';
 import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.ts';
-import { checkResult } from './results.ts';
+import { encodeResult } from './results.ts';
 
 /** What a branch does in a database. Each function runs in its own transaction. */
 export interface DatabaseWork<Result> {
@@ -53,7 +53,7 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   const runAndCheck = (context: BranchContext) => async (query: Query) => {
     firstCalls.delete(context); // from now on the fence table may hold a row from this call, so a repeat no longer indicates a reused id
     const result = await work.run(query);
-    checkResult(context.branch, result, 'failed');
+    encodeResult(context.branch, result, 'failed');
     // Roll back if the step has timed out and has no compensation, because nothing would undo a late commit.
     if (cancel === undefined && isQuorateError(context.signal?.reason, 'timeout')) context.signal.throwIfAborted();
     return result;

@@ -24,7 +24,6 @@ export class SagaInbox {
   /** The record names of the events that the saga function has received from this inbox. */
   readonly deliveredEvents = new Set<string>();
   readonly #ledger: SagaLedger;
-  readonly #takenByEventCalls: (name: string) => ReadonlySet<number>;
   /** The slots taken from each queue. */
   readonly #takenSlots = new Map<string, Set<number>>();
   readonly #listenedNames: Set<string>;
@@ -32,22 +31,16 @@ export class SagaInbox {
   readonly #childEndings = new Map<string, string>();
   #recordCount = 0;
 
-  /** @param takenByEventCalls - returns the slots that `step.event` has taken from a queue */
-  constructor(ledger: SagaLedger, takenByEventCalls: (name: string) => ReadonlySet<number>) {
+  constructor(ledger: SagaLedger) {
     this.#ledger = ledger;
-    this.#takenByEventCalls = takenByEventCalls;
     this.#load(ledger.history.records);
     this.#listenedNames = new Set(ledger.history.listenedNames);
-    this.take(ledger.history.selectedEvents);
+    this.take(ledger.history.takenEvents);
   }
 
-  /** Whether the saga has called `select` or `closeInbox`, in this run or an earlier one. */
+  /** Whether the saga has called `select`, in this run or an earlier one, or has been sent an event. */
   get isInUse(): boolean {
-    return this.#listenedNames.size + this.#takenSlots.size > 0;
-  }
-
-  get isEmpty(): boolean {
-    return this.#queues.size === 0;
+    return this.#listenedNames.size + this.#queues.size > 0;
   }
 
   /** @throws ClaimLostError; NotCommittedError */
@@ -55,10 +48,19 @@ export class SagaInbox {
     this.#load(await this.#ledger.read());
   }
 
+  /** Reads only these records of children. @throws ClaimLostError; NotCommittedError */
+  async refreshChildren(names: readonly string[]): Promise<void> {
+    this.#loadChildren(await this.#ledger.read(names));
+  }
+
   #load(records: readonly StepRecord[]): void {
     if (records.length < this.#recordCount) return; // a later read has overtaken this one
     this.#recordCount = records.length;
     this.#queues = parseEventQueues(records);
+    this.#loadChildren(records);
+  }
+
+  #loadChildren(records: readonly StepRecord[]): void {
     for (const { name, value } of records) if (name.startsWith(CHILD_ENDED)) this.#childEndings.set(name, value);
   }
 
@@ -92,8 +94,8 @@ export class SagaInbox {
   }
 
   #isUnconsumedIn(name: string): (slot: number) => boolean {
-    const [taken, takenByEventCalls] = [this.#takenSlots.get(name), this.#takenByEventCalls(name)];
-    return (slot) => taken?.has(slot) !== true && !takenByEventCalls.has(slot);
+    const taken = this.#takenSlots.get(name);
+    return (slot) => taken?.has(slot) !== true;
   }
 
   isClosed(name: string): boolean {
@@ -127,14 +129,13 @@ export class SagaInbox {
    * Ends each queue with a marker. Senders stop once they see that `closeInbox` has begun. A sender that read the history
    * earlier competes with the marker for the next slot, so both sides agree on whether its event was accepted.
    *
-   * @param otherNames - names whose queues may not exist yet
    * @returns the events that nobody has taken, oldest first
    * @throws ClaimLostError; NotCommittedError
    */
-  async close(otherNames: readonly string[]): Promise<EventRef[]> {
+  async close(): Promise<EventRef[]> {
     for (;;) {
       await this.refresh();
-      const names = new Set([...this.#queues.keys(), ...this.#listenedNames, ...otherNames]);
+      const names = new Set([...this.#queues.keys(), ...this.#listenedNames]);
       const openNames = [...names].filter((name) => !this.isClosed(name));
       if (openNames.length === 0) break;
       for (const name of openNames) {

@@ -1,6 +1,5 @@
 import { QuorateError } from '../../../base/core/errors.ts';
 import { waitAtMost, onLeaseSkip } from '../../../base/waiting/index.ts';
-import { readWokenIds } from '../store/fallbacks.ts';
 import type { TransactionHistory } from '../store/store.ts';
 import type { CoordinatorSettings } from './options.ts';
 import type { SagaRun } from './run.ts';
@@ -66,7 +65,7 @@ export class SagaLeaseRenewer {
       ]) => (wakeOn.length > 0 ? { id, wakeOn } : []),
     );
     while (waits.length > 0)
-      for (const id of await readWokenIds(store, waits.splice(0, CHECK_BATCH_SIZE))) this.#runs.get(id)?.run.notify();
+      for (const id of await store.woken(waits.splice(0, CHECK_BATCH_SIZE))) this.#runs.get(id)?.run.notify();
   }
 }
 

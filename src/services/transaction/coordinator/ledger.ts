@@ -7,7 +7,6 @@ import { fullReasonOf } from '../../../io/sql/errors.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import { jointWorks, type JointWork } from '../branch.ts';
 import { ABORT, BEGIN, RETRY } from '../records.ts';
-import { suspendByUpdates, readWokenIds } from '../store/fallbacks.ts';
 import {
   hasEnded,
   isLocal,
@@ -47,8 +46,8 @@ const MAX_DUE_MS = 3_153_600_000_000;
 /** A change that ends the claim. */
 export type ClaimRelease = TransactionChange & { readonly dueInMs: number };
 
-/** Sends a change through an optional store method. Returns `undefined` to fall back to `update`. */
-type ChangeSender = (change: TransactionChange) => Promise<boolean> | undefined;
+/** Sends a change through another store method than `update`. */
+type ChangeSender = (change: TransactionChange) => Promise<boolean>;
 
 /**
  * Persists a transaction's progress while this process holds its claim. Records are buffered until the next write, and
@@ -159,7 +158,7 @@ export class SagaLedger {
 
   /** Asks the store whether an operator has aborted the open transaction. */
   async checkAborted(): Promise<boolean> {
-    const woken = await readWokenIds(this.#settings.store, [{ id: this.id, wakeOn: [ABORT] }]);
+    const woken = await this.#settings.store.woken([{ id: this.id, wakeOn: [ABORT] }]);
     if (woken.length === 0 || this.#state !== 'open') return false;
     this.#refusedRecords ??= [];
     return true;
@@ -202,7 +201,7 @@ export class SagaLedger {
   write(change: TransactionChange, isDurable = true): Promise<void> {
     const { store } = this.#settings;
     if (isDurable || !isLocal(store)) return this.#enqueue(change);
-    return this.#enqueue(change, (fullChange) => store.updateUnforced?.(this.id, this.token, fullChange));
+    return this.#enqueue(change, (fullChange) => store.updateUnforced(this.id, this.token, fullChange));
   }
 
   /**
@@ -219,28 +218,19 @@ export class SagaLedger {
     const wakeOn = [...events, `${RETRY}${token}`];
     const dueInMs = Math.min(change.dueInMs, MAX_DUE_MS);
     expectWork(clock, dueInMs, pollMs);
-    if (events.length > 0) {
-      const suspend: ChangeSender = (fullChange) =>
-        store.suspend?.(id, token, fullChange, wakeOn) ?? suspendByUpdates(store, id, token, fullChange, wakeOn);
-      await this.#enqueue({ ...change, dueInMs }, suspend);
-      return dueInMs;
-    }
-    // Compatibility: use two plain updates, because members running version 0.2.0 cannot apply `suspend`. A crash
-    // between the updates only delays an operator's retry.
-    await this.#enqueue({ ...change, dueInMs });
-    if ((await this.callStore(() => readWokenIds(store, [{ id, wakeOn }]))).length === 0) return dueInMs;
-    await this.callStore(() => store.update(id, token, { dueInMs: 0 }));
-    return 0;
+    await this.#enqueue({ ...change, dueInMs }, (fullChange) => store.suspend(id, token, fullChange, wakeOn));
+    return dueInMs;
   }
 
   /**
    * Stores all records, and reads them back with those of other processes.
    *
+   * @param names - the records to read, if not all
    * @throws ClaimLostError; NotCommittedError
    */
-  async read(): Promise<readonly StepRecord[]> {
+  async read(names?: readonly string[]): Promise<readonly StepRecord[]> {
     await this.flush();
-    return (await this.callStore(() => this.#settings.store.get(this.id)))?.steps ?? [];
+    return (await this.callStore(() => this.#settings.store.get(this.id, names)))?.steps ?? [];
   }
 
   /**
@@ -266,6 +256,8 @@ export class SagaLedger {
     return this.#serialize(async () => {
       const isReleaseAfterRollback = this.#failure instanceof NotCommittedError && change.dueInMs !== undefined;
       if (this.#failure !== null && !isReleaseAfterRollback) throw this.#failure;
+      // These steps followed from the result that was rolled back. They have not run, and a replay may not call them.
+      if (isReleaseAfterRollback) this.#records = this.#records.filter(({ name }) => !name.startsWith(BEGIN));
       await this.#write(change, send);
     });
   }

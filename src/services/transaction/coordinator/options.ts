@@ -11,11 +11,8 @@ import { sharedTurn } from './outcome-queue.ts';
 /**
  * Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`.
  *
- * - For an event without an `id`, an equal value counts as a redelivery. After the first event or timeout of a name, a
- *   new value is accepted only once the saga has selected that name. An event with neither `id` nor value counts again
- *   after an event of another name.
- * - A saga that ends with unread events reports them to `onError`, or warns if it has not called `select`. The check is
- *   skipped if it commits within a second and has never waited for an event.
+ * - A saga that ends with unread events reports them to `onError`. The check is skipped if it commits within a second
+ *   and has never waited for an event.
  * - An XA step also stores step results, so that another process can continue.
  * - Up to 100 concurrent writes to the table share one commit.
  * - `operator.count()` reads all unfinished sagas.
@@ -27,13 +24,6 @@ import { sharedTurn } from './outcome-queue.ts';
 export interface CoordinatorOptions extends ReportOptions {
   /** Where transactions are kept. Coordinators that share a store take over the transactions of one that died. */
   readonly store: TransactionStore;
-  /**
-   * Sagas to run from the moment the coordinator opens.
-   *
-   * @deprecated Use `coordinator.work`, which lets the program finish starting first.
-   * @defaultValue none
-   */
-  readonly transactions?: readonly AnySaga[];
   /** How many transactions run at once; the others wait in the store. @defaultValue 1000 */
   readonly maxRunning?: number;
   /** The maximum number of calls that may wait for the end of a transaction at once. @defaultValue 10,000 */
@@ -75,28 +65,25 @@ type ReportProblem = (id: string | null, message: string, error: unknown) => voi
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
   /** Aborts when a closing coordinator has given up on its store. */
   readonly abandoned?: AbortSignal;
+  /** Whether the coordinator is below `maxRunning`. */
+  readonly hasFreeSlot?: () => boolean;
   /**
    * A reporter for each kind of problem: a store outage, a failed write, a stuck transaction, a missing saga
-   * definition, no free slot, a lost claim, a changed saga function, unread events,
-   * an unexpected abort, and a failure during startup (`early`).
+   * definition, no free slot, a lost claim, unread events, and an unexpected abort.
    */
   readonly report: Readonly<
     Record<
-      'store' | 'write' | 'attention' | 'missing' | 'full' | 'lost' | 'changed' | 'unread' | 'aborted' | 'early',
+      'store' | 'write' | 'attention' | 'missing' | 'full' | 'lost' | 'unread' | 'aborted',
       ReportProblem
     >
   >;
   /** Waits for the end of the event loop turn, together with the coordinator's other sagas. */
   readonly nextTurn: () => Promise<void>;
-  /** Whether the option `transactions` was given. */
-  readonly hasTransactionsOption: boolean;
-  /** Set for a run that begins while the program may still be starting. See `compat.ts`. */
-  readonly startupEndsAt?: number;
-  /** Receives warnings about data that JSON drops. */
+  /** Receives warnings about unknown options. */
   readonly log: LogOptions['log'];
 }
 
-const OPTION_KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
+const OPTION_KEYS = 'store maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
 
 /**
  * Validates the options and fills in the defaults.
@@ -104,15 +91,13 @@ const OPTION_KEYS = 'store transactions maxRunning maxWaiting leaseMs pollMs kee
  * @throws InvalidOptionError
  */
 export function checkCoordinatorOptions(options: CoordinatorOptions): CoordinatorSettings {
-  const checked = checkOptionKeys('openCoordinator', checkOptions('options', options), OPTION_KEYS);
-  const { store, transactions = [], random = systemRandom, clock, ...numbers } = checked;
+  refuseListedSagas(checkOptions('options', options), 'transactions');
+  const checked = checkOptionKeys('openCoordinator', options, OPTION_KEYS);
+  const { store, random = systemRandom, clock, ...numbers } = checked;
   const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = numbers;
-  const definitions = checkSagas('transactions', transactions);
   checkNumber('leaseMs', leaseMs, { min: 100 });
   return {
     store: checkStore(store),
-    transactions: definitions,
-    hasTransactionsOption: checked.transactions !== undefined,
     maxRunning: checkNumber('maxRunning', maxRunning, { min: 1 }),
     maxWaiting: checkNumber('maxWaiting', maxWaiting, { min: 1 }),
     leaseMs,
@@ -130,11 +115,15 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
       lost: problemReporter(options, 'the claim of a transaction was lost'),
       unread: problemReporter(options, 'a saga ended with unread events'),
       aborted: problemReporter(options, 'a saga was aborted unexpectedly'),
-      early: problemReporter(options, 'a saga failed during startup'),
-      changed: problemReporter(options, 'a step was removed from a saga'),
     },
     log: options.log,
   };
+}
+
+/** Refuses sagas in an option. If it were ignored like other unknown keys, no worker would run them. */
+export function refuseListedSagas(options: object, key: string): void {
+  const sagas: unknown = Reflect.get(options, key);
+  if (sagas !== undefined) throw new InvalidOptionError(key, sagas, 'left out; pass the sagas to work() instead');
 }
 
 export function isSaga(definition: unknown): boolean {
@@ -142,13 +131,13 @@ export function isSaga(definition: unknown): boolean {
 }
 
 /** @throws InvalidOptionError */
-export function checkSagas(option: string, sagas: readonly AnySaga[]): readonly AnySaga[] {
-  const definitions = checkList(option, sagas, option);
+export function checkSagas(sagas: readonly AnySaga[]): readonly AnySaga[] {
+  const definitions = checkList('sagas', sagas, 'sagas');
   if (!definitions.every(isSaga))
-    throw new InvalidOptionError(option, sagas, 'a list of sagas, each created by saga()');
+    throw new InvalidOptionError('sagas', sagas, 'a list of sagas, each created by saga()');
   const names = definitions.map(({ name }) => name);
   const duplicate = names.find((name, index) => names.indexOf(name) !== index);
-  if (duplicate !== undefined) throw new InvalidOptionError(option, duplicate, 'a list without duplicate names');
+  if (duplicate !== undefined) throw new InvalidOptionError('sagas', duplicate, 'a list without duplicate names');
   return definitions;
 }
 

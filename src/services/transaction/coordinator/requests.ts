@@ -50,15 +50,17 @@ export async function enqueue(
 /**
  * Applies a read-modify-write change to a transaction, retrying on conflict.
  *
+ * @param names - the step records that `changeOf` needs, if not all
  * @returns the transaction before the change
  */
 export async function changeTransaction(
   store: TransactionStore,
   id: string,
   changeOf: (current: TransactionHistory) => TransactionChange | null,
+  names?: readonly string[],
 ): Promise<TransactionHistory> {
   for (let attempt = 0; attempt < 10; attempt++) {
-    const current = await store.get(id);
+    const current = await store.get(id, names);
     if (current === null) throw unknownTransaction(id);
     const change = changeOf(current);
     if (change === null || (await updateAndWake(store, current.id, current.token, change))) return current;

@@ -1,4 +1,3 @@
-import { hasEnded } from '../store/store.ts';
 import type { CoordinatorSettings } from './options.ts';
 import type { ResultWaiters } from './waiters.ts';
 
@@ -69,28 +68,13 @@ export class ResultReader {
 
   async #sweep(now: number): Promise<void> {
     this.#sweptAt = now;
-    const hasBacklog = this.#waiters.size > BATCH_SIZE;
-    if (hasBacklog && (await this.#queueAllEnded())) return;
-    for (const id of this.#waiters.next(BATCH_SIZE))
-      if (!this.#runs.has(id) && (await this.#deliver(id)) && hasBacklog) this.requestSweep();
-  }
-
-  /** Returns `false` if the store cannot check many transactions at once. */
-  async #queueAllEnded(): Promise<boolean> {
     const ids = this.#waiters.ids.filter((id) => !this.#runs.has(id));
-    while (ids.length > 0) {
-      const ended = await this.#settings.store.endedAmong?.(ids.splice(0, CHECK_BATCH_SIZE));
-      if (ended === undefined) return false;
-      for (const id of ended) this.#unreadIds.add(id);
-    }
-    return true;
+    while (ids.length > 0)
+      for (const id of await this.#settings.store.endedAmong(ids.splice(0, CHECK_BATCH_SIZE))) this.#unreadIds.add(id);
   }
 
-  /** Returns whether a result was delivered. */
-  async #deliver(id: string): Promise<boolean> {
-    const record = this.#waiters.has(id) ? await this.#settings.store.get(id) : null;
-    if (record === null) return false;
-    this.#waiters.settle(record);
-    return hasEnded(record.state);
+  async #deliver(id: string): Promise<void> {
+    const record = this.#waiters.has(id) ? await this.#settings.store.get(id, []) : null;
+    if (record !== null) this.#waiters.settle(record);
   }
 }

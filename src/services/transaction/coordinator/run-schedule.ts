@@ -6,7 +6,7 @@ import type { Execution } from './execution.ts';
 import type { FinishResult } from './finish.ts';
 import type { SuspensionRecord } from './history.ts';
 import type { ClaimRelease, SagaLedger } from './ledger.ts';
-import type { SagaOptions } from './saga.ts';
+import type { RetryOptions } from './saga.ts';
 import { hasTimeout, stepBackoffMs, type ExecutedStep, type StepProgress } from './step.ts';
 
 /** A change that releases the claim and schedules the next attempt. */
@@ -19,12 +19,12 @@ const CHILD_CHECK_MS = 3_600_000;
 export class RunSchedule {
   /** The time that was left until the saga's timeout when this run began. */
   readonly remainingMs: number;
-  readonly #options: Required<SagaOptions>;
+  readonly #options: RetryOptions;
   readonly #ledger: SagaLedger;
   readonly #random: () => number;
   readonly #execution: () => Execution;
 
-  constructor(options: Required<SagaOptions>, ledger: SagaLedger, random: () => number, execution: () => Execution) {
+  constructor(options: RetryOptions, ledger: SagaLedger, random: () => number, execution: () => Execution) {
     this.remainingMs = ledger.timeoutMs - ledger.ageMs;
     this.#options = options;
     this.#ledger = ledger;

@@ -3,10 +3,10 @@ import { asInterruption } from '../../../base/core/interruption.ts';
 import { onDeadline, waitAtMost } from '../../../base/waiting/index.ts';
 import { fullReasonOf } from '../../../io/sql/errors.ts';
 import { storableReason } from '../../../io/sql/table.ts';
-import { preparedBranches } from '../branch.ts';
+import { kindOf, preparedBranches } from '../branch.ts';
 import { ABORT, CONTINUES } from '../records.ts';
 import type { StepRecord, TransactionHistory } from '../store/store.ts';
-import { unexpectedAbortError } from './abort-causes.ts';
+import { isLocking, unexpectedAbortError } from './abort-causes.ts';
 import { parentOf, tellParent } from './child-records.ts';
 import { childRecordNames } from './children.ts';
 import type { DeferredCreation } from './deferred-creation.ts';
@@ -22,8 +22,6 @@ import {
   needsCancel,
   needsConfirm,
   needsEarlyCancel,
-  removedStepsWithEffect,
-  reportRemovedSteps,
   missingHandlerProblems,
   missingHandlerMessage,
   uncompensatableSteps,
@@ -33,7 +31,7 @@ import type { CoordinatorSettings } from './options.ts';
 import { valueOf, type StoredResult } from './results.ts';
 import type { AnySaga } from './saga.ts';
 import { RunSchedule, type RetrySchedule } from './run-schedule.ts';
-import { GRACE_MS, MAX_IN_MEMORY_WAIT_MS, mayHaveHappened, type ExecutedStep } from './step.ts';
+import { GRACE_MS, MAX_IN_MEMORY_WAIT_MS, type ExecutedStep } from './step.ts';
 import { reportUnreadEvents } from './unread-events.ts';
 import { unrecordedSteps } from './unrecorded.ts';
 import { collectVotes, isHeld, withdrawVotes } from './votes.ts';
@@ -184,7 +182,7 @@ export class SagaRun {
       return this.#retryLater(ledger.attempts + lostClaims, problem);
     }
     const isOutOfTime = ledger.state === 'open' && this.#schedule.remainingMs <= 0;
-    if (ledger.state !== 'aborting' && (!isOutOfTime || this.#hasOpenPivot)) return this.#execute();
+    if (ledger.state !== 'aborting' && (!isOutOfTime || ledger.history.hasOpenPivot)) return this.#execute();
     // The transaction is aborting or has timed out. Replay its function without running steps, to find out which
     // steps have begun.
     const end = await this.#execution.replayOnly(this.#inputValue);
@@ -201,14 +199,6 @@ export class SagaRun {
 
   get #inputValue(): unknown {
     return valueOf(JSON.parse(this.#input) as StoredResult);
-  }
-
-  /** Whether a pivot has begun, has no outcome, and may have happened. */
-  get #hasOpenPivot(): boolean {
-    const { history } = this.#ledger;
-    const isOpen = (label: string): boolean =>
-      history.outcomeOf(label) === undefined && mayHaveHappened(history.progressOf(label)!.effect);
-    return history.labels.some((label) => history.traitsOf(label)?.includes('pivot') === true && isOpen(label));
   }
 
   async #execute(): Promise<RunOutcome> {
@@ -360,12 +350,11 @@ export class SagaRun {
     const finished = await finishSteps(plan, ledger, this.#finishSettings);
     if (this.#stopped.signal.aborted) return this.#releaseOnShutdown(ledger.attempts, finished.done);
     const unrecorded =
-      ledger.history.mayHaveUnrecordedSteps && ledger.history.run.number === 1
-        ? await this.#findUnrecorded(isCommit, finished.problems)
+      !isCommit && ledger.history.mayHaveUnrecordedSteps && ledger.history.run.number === 1
+        ? await this.#findUnrecorded(finished.problems)
         : [];
     const missingHandlers = missingHandlerProblems(stepsToFinish, { isCommit });
-    if (!isCommit)
-      missingHandlers.push(...unrecorded.map((label) => missingHandlerMessage(label, 'cancel', { isDone: true })));
+    missingHandlers.push(...unrecorded.map((label) => missingHandlerMessage(label, 'cancel', { isDone: true })));
     const problems = [...finished.problems, ...missingHandlers];
     const { continuation } = this.#execution;
     if (problems.length === 0 && isCommit && continuation !== undefined) return this.#continue(continuation, finished);
@@ -378,8 +367,6 @@ export class SagaRun {
       const parent = this.#parent;
       if (parent) await ledger.callStore(() => tellParent(this.#settings.store, parent, { state, output: stored }));
       await ledger.write({ state, output: stored, problem: null }, isDurable);
-      if (isCommit)
-        reportRemovedSteps(ledger.id, [...removedStepsWithEffect(stepsToFinish), ...unrecorded], this.#settings);
       if (!isCommit || this.#mayHaveEvents) await reportUnreadEvents(ledger.id, this.#execution.waits, this.#settings);
       return { type: 'ended', state, output: stored };
     }
@@ -420,10 +407,10 @@ export class SagaRun {
   async #finishEarly(): Promise<FinishResult> {
     const [ledger, { steps, isAtPivot }] = [this.#ledger, this.#execution];
     if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
-    // Confirm early only if the step holds a database transaction open, or the saga is waiting for a sleep or an event.
+    // Confirm early only if the step holds locks, or the saga is waiting for a sleep or an event.
     // Otherwise wait for the end, because a confirmation may use the result of a later step.
     const isDue = (step: ExecutedStep): boolean =>
-      needsConfirm(step) && (isHeld(step) || this.#execution.waits.areAwaited);
+      needsConfirm(step) && (isLocking(kindOf(step.branch)) || this.#execution.waits.areOpen);
     const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
     const cancel = steps.filter(needsEarlyCancel);
     if (confirm.length + cancel.length > 0) await ledger.flush(); // store their outcomes first
@@ -435,9 +422,8 @@ export class SagaRun {
    *
    * @param problems - receives a message if such a table cannot be read
    */
-  #findUnrecorded(isCommit: boolean, problems: string[]): Promise<string[]> {
-    const store = isCommit ? null : this.#settings.store;
-    return unrecordedSteps(this.#ledger.id, this.#stepsToFinish, store).catch((error: unknown) => {
+  #findUnrecorded(problems: string[]): Promise<string[]> {
+    return unrecordedSteps(this.#ledger.id, this.#stepsToFinish, this.#settings.store).catch((error: unknown) => {
       problems.push(`reading its steps from a fence fails: ${fullReasonOf(error)}`);
       return [];
     });

@@ -5,16 +5,14 @@ import type { LogOptions } from '../../../base/core/report.ts';
 import { checkName } from '../../../io/sql/table.ts';
 import type { ChildCall } from './children.ts';
 import { isSaga } from './options.ts';
-import { encodeResult } from './results.ts';
-import type { AnySaga, ChildOptions, EventOptions, FunctionStepOptions, ParentStep } from './saga.ts';
+import { encodeInput } from './results.ts';
+import type { AnySaga, ChildOptions, FunctionStepOptions, SagaStep } from './saga.ts';
 import type { SagaSelectOptions } from './select.ts';
-import { StepPromise } from './compat-step-promise.ts';
 import { checkStepName } from './step.ts';
 import { checkEventNames, checkSelect, checkWait, CLOSE_INBOX, type Wait } from './wait-call.ts';
 
-/** The promise of one step or wait, with its resolvers. */
+/** The resolvers of one step or wait. */
 export interface StepCall {
-  readonly promise: StepPromise;
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -28,7 +26,7 @@ export interface SagaStepHost {
 }
 
 /** Creates the first argument of a saga's function. */
-export function createSagaStep(host: SagaStepHost, version: number, logging: LogOptions): ParentStep {
+export function createSagaStep(host: SagaStepHost, version: number, logging: LogOptions): SagaStep {
   let isInboxClosed = false;
   const waitForEvent = (call: StepCall, wait: Wait): void => {
     if (isInboxClosed) throw new ClosedError('the inbox of the saga');
@@ -53,11 +51,11 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
         if (!isSaga(definition)) throw new InvalidOptionError('the child', definition, 'created by saga()');
         const { id, undo } = checkOptionKeys('child', checkOptions('options', options), 'id undo', logging);
         if (id !== undefined) checkName('id', id);
-        const child = { definition, id, input: encodeResult('the input', input, logging, definition.name) };
+        const child = { definition, id, input: encodeInput(input) };
         host.step(call, name, () => {}, undo === undefined ? {} : { undo }, child);
       }),
     sleep: (name: string, ms: number) => createStepPromise((call) => host.wait(call, checkWait('sleep', name, ms))),
-    event: (name: string, options: EventOptions = {}) =>
+    event: (name: string, options: { readonly timeoutMs?: number } = {}) =>
       createStepPromise((call) => {
         const { timeoutMs = Infinity } = checkOptionKeys(
           'event',
@@ -79,21 +77,15 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
         host.wait(call, CLOSE_INBOX);
       }),
     continueAsNew: (input: unknown) =>
-      createStepPromise(() => host.continueAsNew(encodeResult('the input', input, logging))),
-  }) as ParentStep;
+      createStepPromise(() => host.continueAsNew(encodeInput(input))),
+  }) as SagaStep;
 }
 
 /**
  * Creates the promise for a step or wait, and passes its resolvers to `begin`. If `begin` throws, the promise rejects.
  */
 function createStepPromise(begin: (call: StepCall) => void): Promise<unknown> {
-  let settle!: Omit<StepCall, 'promise'>;
-  const promise = new StepPromise((resolve, reject) => (settle = { resolve, reject }));
-  promise.markHandled();
-  try {
-    begin({ promise, ...settle });
-  } catch (error) {
-    settle.reject(error);
-  }
+  const promise = new Promise((resolve, reject) => begin({ resolve, reject }));
+  promise.catch(() => {}); // the saga function may await it later
   return promise;
 }

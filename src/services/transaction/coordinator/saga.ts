@@ -1,10 +1,8 @@
-import { sharedWeakMap } from '../../../base/core/copies.ts';
+import type { UnlessMethods } from '../../../base/codec/stored-json.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
 import {
-  checkBoolean,
   checkFunction,
-  checkLiveList,
   checkNumber,
   checkOptionKeys,
   checkOptions,
@@ -91,26 +89,35 @@ export interface ChildOptions<Result> extends Pick<FunctionStepOptions<Result>, 
 
 /**
  * Runs a step of a transaction and stores its result. A resumed transaction gets the stored result and does not run the
- * step again. Results are plain data, of at most a million characters of JSON.
+ * step again.
+ *
+ * A result is stored as JSON of at most a million characters, with its dates and bigints. An instance of a class comes
+ * back as its JSON, and is typed accordingly. A result that JSON would empty, such as a `Map`, pauses the transaction.
  */
 export interface Step {
   <Result>(
     name: string,
-    run: (context: StepContext) => Result | Promise<Result>,
+    run: ((context: StepContext) => Result | Promise<Result>) & UnlessMethods<Result, never>,
     options?: FunctionStepOptions<Result>,
   ): Promise<Result>;
   <Result>(name: string, branch: Branch<Result>, options?: StepOptions): Promise<Result>;
+  <Result>(
+    name: string,
+    run: (context: StepContext) => Result | Promise<Result>,
+    options?: FunctionStepOptions<AsStored<Result>>,
+  ): Promise<AsStored<Result>>;
 }
 
-/** Options of {@link SagaStep.event}. */
-export interface EventOptions {
-  /**
-   * How long to wait, in milliseconds from the first time that the transaction reaches this wait.
-   *
-   * @defaultValue no limit
-   */
-  readonly timeoutMs?: number;
-}
+/** What remains of a value with methods once it is stored. Nothing is known of a `Response` or a collection. */
+type AsStored<Value> = Value extends string | number | bigint | boolean | null | undefined | Date
+  ? Value
+  : Value extends { toJSON(...values: never[]): infer Json }
+    ? Json
+    : Value extends readonly (infer Item)[]
+      ? AsStored<Item>[]
+      : Value extends Iterable<unknown> | { readonly bodyUsed: boolean }
+        ? unknown
+        : { [Key in keyof Value as Value[Key] extends CallableFunction ? never : Key]: AsStored<Value[Key]> };
 
 /**
  * The `step` argument of a saga's function: a {@link Step} that can also wait. A transaction that does nothing but wait
@@ -119,27 +126,16 @@ export interface EventOptions {
  *
  * A negative duration counts as 0, so you can wait until a date that may have passed.
  */
-export interface SagaStep extends Step {
+export interface SagaStep<Input = unknown> extends Step {
   /** Waits for `ms` milliseconds. A negative time counts as 0. */
   readonly sleep: (name: string, ms: number) => Promise<void>;
   /**
-   * Waits for the event that `coordinator.send` sends under this name, and resolves with its value. The event may have
-   * been sent earlier. Each call gets the next event of that name, except that a call which lost a
-   * `Promise.race` leaves its event to the next call. Any other earlier wait for the name must have ended, or have been
-   * called together with this one; otherwise the transaction needs attention.
+   * Stored format: an open transaction replays only through the call that wrote its records. Waits for the next event of
+   * this name, and rejects with a `TimeoutError` after `timeoutMs`. New sagas use {@link select}.
    *
-   * @deprecated Use {@link WorkflowStep.select}. A lost race is not detected beside or inside an `async` function, a
-   * `Promise.all` or a second race, and a promise that has already resolved wins over older events.
-   * @throws TimeoutError if the wait times out. Unless you catch it, the transaction aborts.
+   * @hidden
    */
-  readonly event: <Value = unknown>(name: string, options?: EventOptions) => Promise<Value>;
-}
-
-/**
- * The `step` argument of a saga's function: a {@link SagaStep} with versioning and `continueAsNew`, for long-running
- * sagas.
- */
-export interface VersionedStep<Input = unknown> extends SagaStep {
+  readonly event: <Value = unknown>(name: string, options?: { readonly timeoutMs?: number }) => Promise<Value>;
   /** The saga's `version` when this transaction started, or when it last called `continueAsNew`. */
   readonly version: number;
   /**
@@ -148,14 +144,11 @@ export interface VersionedStep<Input = unknown> extends SagaStep {
    * 1000 events. Return the promise, which never resolves.
    */
   readonly continueAsNew: (input: Input) => Promise<never>;
-}
-
-/** The `step` argument of a saga's function: a {@link VersionedStep} that also reads the transaction's inbox. */
-export interface WorkflowStep<Input = unknown> extends VersionedStep<Input> {
   /**
    * Takes the oldest event with one of the given names from the inbox, and waits if there is none. Resolves with `null`
    * on a timeout. Each call takes an event whether or not you await it, so do not pass it to `Promise.race`: use
-   * the option `cancelOn` of a step.
+   * the option `cancelOn` of a step. The transaction needs attention if an earlier `select` is still waiting for one of
+   * these events, unless both were called together.
    *
    * @throws ClosedError after `closeInbox`
    */
@@ -170,10 +163,6 @@ export interface WorkflowStep<Input = unknown> extends VersionedStep<Input> {
    * opens the inbox again.
    */
   readonly closeInbox: <Events = Record<string, unknown>>() => Promise<SagaEvent<Events>[]>;
-}
-
-/** The `step` argument of a saga's function: a {@link WorkflowStep} that also runs child sagas. */
-export interface ParentStep<Input = unknown> extends WorkflowStep<Input> {
   /**
    * Starts another saga exactly once, and resolves with its result. The parent holds no slot while it waits, and does not
    * end before its children. Some process must `work` on the child's saga.
@@ -195,14 +184,16 @@ export interface ParentStep<Input = unknown> extends WorkflowStep<Input> {
   };
 }
 
+/** A {@link SagaStep}. Temporal and others call a saga's function a workflow. */
+export type WorkflowStep<Input = unknown> = SagaStep<Input>;
+
 /** Options of `Coordinator.send`. */
 export interface SendEventOptions {
   /**
    * Identifies the event, in at most 128 characters, such as the id of a webhook. An event with a new id is queued
    * until the saga waits for it, and one with a known id is ignored.
    *
-   * @defaultValue none: the value identifies the event, and further events with the same name are accepted only while
-   *   the saga is waiting for one, or once it has passed that name to `select`
+   * @defaultValue none: `send` refuses an event with the name and value of an earlier one, since it may be a repeat
    */
   readonly id?: string | undefined;
 }
@@ -235,64 +226,36 @@ export interface SagaOptions {
    * @defaultValue 10
    */
   readonly attentionAfter?: number;
-}
-
-/** The error classes of a saga as an array, which identifies them by name, or by position if they are minified. */
-export interface SagaErrorOptions {
-  /** Prefer the keys of {@link SagaErrorKeys.errors}. @defaultValue none */
-  readonly errors?: readonly (abstract new (...values: never[]) => Error)[];
-}
-
-/** Options of {@link saga} for the errors of its steps. */
-export interface SagaErrorKeys {
   /**
-   * The error classes that your saga tests with `instanceof`, such as `{ SoldOut }`. A step's error is stored under its
-   * key, so keep the key when you rename the class. Its fields of plain data, bigints and dates are stored whole, up to
+   * The error classes that your saga tests with `instanceof`, or throws to abort, such as `{ SoldOut }`. A step's
+   * error is stored under its key, so keep the key when you rename the class. Its fields of plain data, bigints and dates are stored whole, up to
    * 100,000 characters in all, so keep credentials out of them.
    *
    * @defaultValue none
    */
-  readonly errors?:
-    | Readonly<Record<string, abstract new (...values: never[]) => Error>>
-    | readonly (abstract new (...values: never[]) => Error)[];
-}
-
-/** Options of {@link saga} for deploying a changed function. */
-export interface SagaVersionOptions {
+  readonly errors?: Readonly<Record<string, abstract new (...values: never[]) => Error>>;
   /**
    * The version of the function, from 1 to 1000. Raise it when you add, remove or rename a step or a wait, and branch
    * on `step.version`. A transaction stores the version that started it, and only processes with that version or a
    * higher one run it. Operators see version 2 of `order` under the name `order~v2`.
    *
-   * Without a new version, calls of `select` are matched by count. You may add an event to one, but a transaction needs
-   * attention if its history shows that the call waited for different events.
-   *
-   * A transaction also needs attention if the function throws before it has reached its recorded steps, or if a higher
-   * version throws a `TypeError` or `ReferenceError` outside a step.
+   * A transaction needs attention if the function does not call all its recorded steps before a new one. So without a new
+   * version, you may change only the steps that no open transaction has reached, and add an event to a `select`.
    *
    * @defaultValue 1
    */
   readonly version?: number;
 }
 
-/** Options of {@link saga} for the errors of its own code. */
-export interface SagaBugOptions {
-  /**
-   * Whether an unexpected error of the function pauses the transaction instead of aborting it. The transaction then
-   * needs attention, and continues once a fixed function is deployed. Only a step's error, a `FinalError`, a class in
-   * `errors`, the saga's timeout or an operator aborts it.
-   *
-   * @defaultValue `false`: the transaction aborts, and that is reported
-   */
-  readonly pauseOnBug?: boolean;
-}
+/** The options that determine when a step is retried. */
+export type RetryOptions = Required<Omit<SagaOptions, 'errors' | 'version'>>;
 
 /** A saga definition. Made by {@link saga}. */
 export interface Saga<Input = unknown, Result = unknown> {
   readonly name: string;
   /** The function that runs the steps. */
   readonly run: (step: Step, input: Input) => Result | Promise<Result>;
-  readonly options: Required<SagaOptions> & SagaErrorOptions & SagaVersionOptions & SagaBugOptions;
+  readonly options: RetryOptions & SagaOptions;
 }
 
 /** Any {@link Saga}. */
@@ -300,13 +263,18 @@ export interface Saga<Input = unknown, Result = unknown> {
 export type AnySaga = Saga<any, any>;
 
 /**
- * Defines a transaction as a function of steps. If the function throws, all steps are compensated in reverse order.
+ * Defines a transaction as a function of steps. If the function throws a step's error, a `FinalError` or a class in
+ * the option `errors`, all steps are compensated in reverse order. Any other error is a bug: the transaction needs
+ * attention, and continues once a fixed function is deployed. If it holds the locks of an XA, AT or held branch, it
+ * aborts instead.
+ *
  * After a crash it runs again with the stored results of its steps, so it must be deterministic: put all waiting, side
  * effects and values that vary between runs inside steps.
  *
  * - Errors that clear up during a rolling deploy are retried, although the error table calls them final:
  *   `unknown-function`, `unknown-command`, `command-unavailable` and `version-differs`.
- * - While a wait is open, the function may await a computation for a second. After that, it counts as waiting.
+ * - While a wait is open, the function may await a computation for a second after it has received a result. After
+ *   that, it counts as waiting.
  * - In a replay, the function gets a stored copy of a step's error. A class in the option `errors` keeps all its plain
  *   fields. Any other error keeps its message, causes, `details` and fields such as `code`, but loses requests,
  *   headers, objects and fields whose names suggest a credential. If the function then skips a step that it had begun,
@@ -317,11 +285,11 @@ export type AnySaga = Saga<any, any>;
  */
 export function saga<Input, Result>(
   name: string,
-  run: (step: ParentStep<Input>, input: Input) => Result | Promise<Result>,
-  options: SagaOptions & SagaErrorKeys & SagaVersionOptions & SagaBugOptions = {},
+  run: (step: SagaStep<Input>, input: Input) => Result | Promise<Result>,
+  options: SagaOptions = {},
 ): Saga<Input, Result> {
   const checked = checkOptions('options', options);
-  checkOptionKeys('saga', checked, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version pauseOnBug');
+  checkOptionKeys('saga', checked, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version');
   const { timeoutMs = Infinity, attentionAfter = 10 } = checked;
   const { firstPauseMs = defaultUpTo(100, checked.maxPauseMs), maxPauseMs = Math.max(60_000, firstPauseMs) } = checked;
   const { version } = checked;
@@ -336,23 +304,13 @@ export function saga<Input, Result>(
       maxPauseMs: checkNumber('maxPauseMs', maxPauseMs, { min: firstPauseMs }),
       attentionAfter: checkNumber('attentionAfter', attentionAfter, { min: 1 }),
       ...(version !== undefined && { version }),
-      ...(checked.pauseOnBug !== undefined && { pauseOnBug: checkBoolean('pauseOnBug', checked.pauseOnBug) }),
       ...(checked.errors !== undefined && { errors: checkErrorClasses(checked.errors) }),
     },
   });
 }
 
-/** The keys of a saga's `options.errors`, if it was given as an object. */
-export const errorKeys = /* @__PURE__ */ sharedWeakMap<object, readonly string[]>('errorKeys');
-
-function checkErrorClasses(errors: Required<SagaErrorKeys>['errors']): Required<SagaErrorOptions>['errors'] {
-  const hasKeys = Boolean(errors) && isPlain(errors);
-  const classes = hasKeys
-    ? Object.values(errors)
-    : checkLiveList('errors', errors as readonly never[], 'classes of errors');
-  if (!classes.every((errorClass) => typeof errorClass === 'function' && errorClass.prototype instanceof Error))
-    throw new InvalidOptionError('errors', errors, 'an object or a list of classes that extend Error');
-  const keys = hasKeys ? Object.keys(errors) : errorKeys.get(errors);
-  if (keys !== undefined) errorKeys.set(classes, keys);
-  return classes;
+function checkErrorClasses(errors: Required<SagaOptions>['errors']): Required<SagaOptions>['errors'] {
+  const isErrorClass = (value: unknown): boolean => typeof value === 'function' && value.prototype instanceof Error;
+  if (Boolean(errors) && isPlain(errors) && Object.values(errors).every(isErrorClass)) return { ...errors };
+  throw new InvalidOptionError('errors', errors, 'an object of classes that extend Error, such as { SoldOut }');
 }

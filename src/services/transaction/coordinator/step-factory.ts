@@ -33,8 +33,7 @@ export class StepFactory {
     const branch: ExecutedStep['branch'] = hasOtherKind ? { run: () => {} } : declaredBranch;
     const progress = history.progressOf(label) ?? this.#progressWithoutRecord(branch.cancel !== undefined, cause);
     const traits = traitsOf(branch, options);
-    const flags = { hasOtherKind, hasOutcome: false, wasOutcomeActedOn: false };
-    const step: ExecutedStep = { name, label, branch, options, traits, cause, ...flags, ...progress };
+    const step: ExecutedStep = { name, label, branch, options, traits, cause, hasOtherKind, hasOutcome: false, ...progress };
     return step;
   }
 

@@ -13,12 +13,12 @@ import {
   withAnySignal,
   withTimeout,
 } from '../../../base/waiting/index.ts';
-import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.ts';
+import { fullReasonOf } from '../../../io/sql/errors.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import { alwaysCancelled, firstCalls, kindOf, type JointWork } from '../branch.ts';
 import { BEGIN } from '../records.ts';
+import { holdsLocks, isBugInStep } from './abort-causes.ts';
 import { Children } from './children.ts';
-import { isUninitialized } from './compat.ts';
 import { checkResponse, effectOfError, isNonRetryable } from './errors.ts';
 import { EarlyCompensations, type CompensationHost } from './early-compensations.ts';
 import type { StepBeginRecord } from './history.ts';
@@ -156,7 +156,8 @@ export class StepRunner {
   async #prepareRetry(step: ExecutedStep, error: unknown, previousEffect: Effect): Promise<boolean> {
     const [ledger, { maxAttempts = Infinity }] = [this.#ledger, step.options];
     if (error === this.#cancellations.get(step)?.reason && this.#isCancelled(step)) return true;
-    const isRefusal = isNonRetryable(error) || step.options.isFinal?.(error) === true;
+    const isDeclaredFinal = step.options.isFinal?.(error) === true;
+    const isRefusal = isDeclaredFinal || isNonRetryable(error);
     const effect = greaterEffect(effectOfError(error, isRefusal), leastEffectOf(step, error));
     // If the service rejected this attempt, it probably also rejected an earlier attempt whose response was lost.
     // That is not certain enough for a step that cannot be undone, so the effect is only lowered to `possible`.
@@ -164,9 +165,15 @@ export class StepRunner {
     if (!isRefusal && this.#isStopped(step)) return (this.#failStopped(step), false);
     ledger.lastError = error;
     step.problem = `${step.label} fails: ${fullReasonOf(error)}`;
-    if (this.#postponeIfStarting(step, error, isRefusal)) return false;
-    if (++step.attempts >= maxAttempts || isRefusal) {
-      step.isUnexpectedFailure = !isRefusal || isProgrammingError(error);
+    const isBug = isRefusal && !isDeclaredFinal && isBugInStep(this.#definition, error);
+    const hasAttemptsLeft = ++step.attempts < maxAttempts;
+    if (isBug && hasAttemptsLeft && !holdsLocks({ steps: this.#host.steps, history: ledger.history })) {
+      await ledger.ensureCreated();
+      this.#host.retryLater(step.attempts, `${step.problem}; fix the step, or abort the transaction`, true);
+      return false;
+    }
+    if (!hasAttemptsLeft || isRefusal) {
+      step.isUnexpectedFailure = !isRefusal || isBug;
       this.#host.onStepFailed(step, afterEffects(isPassedOn(step, error), error));
       return false;
     }
@@ -240,38 +247,6 @@ export class StepRunner {
         await waitAtMost({ clock: limit.clock, timeoutMs: GRACE_MS }, running).catch(() => {});
       throw error;
     });
-  }
-
-  /**
-   * Compatibility: postpones a step that seems to have used an uninitialized variable, and returns whether it did. The
-   * attempt counts towards `maxAttempts`, so the attempt whose failure would abort the saga, or make it need attention,
-   * waits until startup has ended. Each earlier attempt waits a tenth as long as the next. See `compat.ts`.
-   */
-  #postponeIfStarting(step: ExecutedStep, error: unknown, isRefusal: boolean): boolean {
-    const { startupEndsAt, clock } = this.#settings;
-    const attemptsLeft = (step.options.maxAttempts ?? Infinity) - step.attempts - 1;
-    const isRepeatable = attemptsLeft > 0 && (!isRefusal || isQuorateError(error, 'invalid-option'));
-    if (startupEndsAt === undefined || !isUninitialized(error, { isRepeatable })) return false;
-    // A `ReferenceError` cannot be caused by bad data, so it does not count towards `maxAttempts`.
-    if (attemptsLeft < Infinity && !isUninitialized(error, { isRepeatable: false })) {
-      const { timeoutMs, attentionAfter } = this.#definition.options;
-      const { ageMs, state } = this.#ledger;
-      const sagaLeftMs = state === 'open' ? timeoutMs - ageMs : Infinity;
-      // Leave half of the time before a timeout for the attempt itself.
-      const windowMs = Math.min(startupEndsAt - clock.now(), this.#remainingMs(step) / 2, sagaLeftMs / 2);
-      const spareAttempts = Math.max(Math.min(attemptsLeft, attentionAfter - ++step.attempts) - 1, 0);
-      step.retryAtAgeMs = ageMs + windowMs / 10 ** spareAttempts;
-    }
-    this.postpone(error);
-    return true;
-  }
-
-  /** Compatibility: reports an error during startup, and retries the transaction later. See `compat.ts`. */
-  postpone(cause: unknown): void {
-    const { id, attempts } = this.#ledger;
-    const message = `transaction ${id} resumed during startup, failed, and will be retried: ${fullReasonOf(cause)}; pass its saga to work() once the program is ready, instead of listing it in an option`;
-    this.#settings.report.early(id, message, new QuorateError('not-ready', message, { cause }));
-    this.#host.retryLater(Math.min(attempts + 1, this.#definition.options.attentionAfter - 1), message);
   }
 
   #begin(step: ExecutedStep, beginRecord: StepBeginRecord): void {
@@ -377,7 +352,7 @@ export class StepRunner {
 
   #encode({ name }: ExecutedStep, result: unknown): string {
     checkResponse(result, this.#settings.clock, this.#settings);
-    return encodeResult(name, result, this.#settings, this.#definition.name);
+    return encodeResult(name, result);
   }
 
   #backoffMs(attempts: number): number {
@@ -394,15 +369,6 @@ type Cancellation = QuorateError & { readonly details: { readonly event: string 
 function cancellationError({ label }: ExecutedStep, event: string, outcome: Outcome = 'unknown'): Cancellation {
   const error = new QuorateError('cancelled', `the step ${label} was cancelled by the event ${event}`, { outcome });
   return Object.assign(error, { details: { event } });
-}
-
-/** Whether a final error says that a call or a statement is malformed, and not that a service has refused it. */
-function isProgrammingError(error: unknown): boolean {
-  return (
-    isQuorateError(error, 'invalid-option') ||
-    isQuorateError(error, 'unknown-option') ||
-    classifySqlError(error) === 'missing'
-  );
 }
 
 /** The least effect that a failed attempt is assumed to have had. */

@@ -4,7 +4,7 @@ import { backOffMs } from '../../../base/waiting/index.ts';
 import { decideRetry } from '../../../base/waiting/retry-decision.ts';
 import type { Branch, RecallingBranch } from '../branch.ts';
 import type { ChildCall } from './children.ts';
-import type { FunctionStepOptions, SagaOptions, StepContext } from './saga.ts';
+import type { FunctionStepOptions, RetryOptions, StepContext } from './saga.ts';
 
 /**
  * How likely a step is to have taken effect, in ascending order. `refused`: the service rejected it; it is still
@@ -66,8 +66,6 @@ export interface ExecutedStep extends StepProgress {
   /** Whether the step has failed without a refusal, a timeout or a cancellation. */
   isUnexpectedFailure?: boolean;
   result?: unknown;
-  /** Whether the saga function reacted to this outcome: it called a step, returned, continued as new or threw. */
-  wasOutcomeActedOn: boolean;
   /** The position, in its queue, of the event that a `step.event` call has consumed, or that has cancelled the step. */
   slot?: number | undefined;
 }
@@ -146,7 +144,7 @@ export function requestedDelayMs(error: unknown): number {
 }
 
 /** The backoff after `attempts` failed attempts. */
-export function stepBackoffMs(attempts: number, options: Required<SagaOptions>, random: () => number): number {
+export function stepBackoffMs(attempts: number, options: RetryOptions, random: () => number): number {
   return backOffMs({ backoffMs: options.firstPauseMs, maxBackoffMs: options.maxPauseMs }, attempts, random);
 }
 

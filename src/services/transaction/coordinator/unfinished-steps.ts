@@ -2,9 +2,8 @@
  * Decides which steps of a saga still need a confirmation or a compensation when it ends, and which of them need an
  * operator because the saga function cannot provide one.
  */
-import { needsAttentionError, type StoredError } from './errors.ts';
+import type { StoredError } from './errors.ts';
 import type { History } from './history.ts';
-import type { CoordinatorSettings } from './options.ts';
 import { isPivot, mayHaveHappened, type ExecutedStep } from './step.ts';
 
 /** The steps of a transaction that is about to commit or abort. */
@@ -107,21 +106,4 @@ export function missingHandlerMessage(
 ): string {
   const [status, verb] = [isDone ? 'was' : 'may have been', operation === 'cancel' ? 'undo' : 'confirm'];
   return `${label} ${status} done, and its function cannot ${verb} it now: ${verb} it yourself, or run the earlier function`;
-}
-
-/**
- * Steps that the function no longer calls, but whose effect remains. Includes only steps with a compensation or with
- * unknown traits.
- */
-export function removedStepsWithEffect({ uncalledLabels, history }: StepsToFinish): string[] {
-  return uncalledLabels.filter((label) => {
-    const [{ effect }, traits] = [history.progressOf(label)!, history.traitsOf(label)];
-    return traits === undefined ? mayHaveHappened(effect) : effect === 'done' && traits.includes('cancel');
-  });
-}
-
-export function reportRemovedSteps(id: string, labels: readonly string[], { report }: CoordinatorSettings): void {
-  if (labels.length === 0) return;
-  const message = `transaction ${id} committed with ${labels.join(', ')}, which its function no longer has. If a step was renamed, its work was done twice. If the old step is still reserved or prepared, end it yourself`;
-  report.changed(id, message, needsAttentionError(message));
 }

@@ -1,4 +1,3 @@
-import { warn } from '../../../base/core/report.ts';
 import { fullReasonOf } from '../../../io/sql/errors.ts';
 import { needsAttentionError } from './errors.ts';
 import { listEvents, parseEventQueues, eventRecordName } from './events.ts';
@@ -24,7 +23,5 @@ export async function reportUnreadEvents(id: string, waits: Waits, settings: Coo
   const listed = unread.slice(0, MAX_LISTED).map(({ name, event }) => (event.id ? `${name} (${event.id})` : name));
   if (unread.length > MAX_LISTED) listed.push(`and ${unread.length - MAX_LISTED} more`);
   const message = `transaction ${id} ended with unread events: ${listed.join(', ')}; operator.get shows their values, and step.closeInbox() refuses late events`;
-  // Unread events are an error only for sagas that use `select` or `closeInbox`. Other sagas get a warning.
-  if (waits.inbox.isInUse) settings.report.unread(id, message, needsAttentionError(message));
-  else warn(settings, 'needs-attention', message);
+  settings.report.unread(id, message, needsAttentionError(message));
 }

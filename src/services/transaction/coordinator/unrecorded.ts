@@ -5,22 +5,21 @@ import { isNonRetryable } from './errors.ts';
 import type { StepsToFinish } from './unfinished-steps.ts';
 
 /**
- * Finds completed steps that neither the store nor the saga function knows. Compatibility: older coordinators record
- * `inDatabase` steps only in their fence (the table of a `BranchFence`), so this reads the fences of the other steps.
+ * Finds the completed steps of an aborting saga that neither the store nor the saga function knows. Stored format: 0.1.0
+ * recorded `inDatabase` steps only in their fence (the table of a `BranchFence`). This reads the fences of the other
+ * steps, and the default fence in the store's database, because an aborting function may not reach any fence.
  *
- * @param store - if given, the default fence in its database is also read, because an aborting function may not reach
- *   any fence
  * @throws database errors
  */
 export async function unrecordedSteps(
   id: string,
   { steps, uncalledLabels }: StepsToFinish,
-  store: TransactionStore | null,
+  store: TransactionStore,
 ): Promise<string[]> {
   const found: string[] = [];
   for (const fence of new Set(steps.flatMap(({ branch }) => jointWorks.get(branch)?.fence ?? [])))
     found.push(...(await readUnfinishedSteps(fence, id)));
-  if (store !== null && isLocal(store)) found.push(...(await readUnfinishedSteps(new BranchFence(store.database), id)));
+  if (isLocal(store)) found.push(...(await readUnfinishedSteps(new BranchFence(store.database), id)));
   const known = new Set([...uncalledLabels, ...steps.map(({ label }) => label)]);
   return [...new Set(found).difference(known)];
 }

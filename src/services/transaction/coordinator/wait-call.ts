@@ -1,9 +1,7 @@
 /** The calls with which a saga function waits, and the validation of their arguments. */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber } from '../../../base/core/options.ts';
-import { warnerOf, type LogOptions } from '../../../base/core/report.ts';
 import { LIKELY_TIMESTAMP_MS } from '../../../base/waiting/retry-decision.ts';
-import type { StepPromise } from './compat-step-promise.ts';
 import type { SagaSelectOptions } from './select.ts';
 import { checkStepName, type ExecutedStep } from './step.ts';
 
@@ -25,12 +23,6 @@ export interface Wait {
 /** A wait that the saga function has called. */
 export interface WaitCall extends Wait {
   readonly step: ExecutedStep;
-  readonly promise: StepPromise;
-  /**
-   * Set when the outcome is delivered. `readers` counts how often the promise had been awaited by then. `isOvertaken`
-   * means that the saga function had already moved on to later calls.
-   */
-  delivery?: { readonly readers: number; readonly isOvertaken: boolean };
 }
 
 export const CLOSE_INBOX: Wait = { type: 'close', name: 'inbox', ms: 0, events: [] };
@@ -72,12 +64,16 @@ function checkDuration(option: string, ms: number): number {
   throw new InvalidOptionError(option, ms, 'a duration; subtract the current time from a Unix time');
 }
 
-/** Warns if an earlier `select` is still open for one of the same events, as it is after it has lost a race. */
-export function warnOfRacedSelect(saga: string, wait: WaitCall, open: readonly WaitCall[], logging: LogOptions): void {
-  const earlier = open.filter(({ step }) => step.cause !== wait.step.cause).flatMap(({ events = [] }) => events);
-  const name = earlier.find((event) => wait.events?.includes(event));
-  if (name === undefined) return;
-  const problem = `the saga ${saga} selects ${name} while an earlier select for it is open, which will take that event`;
-  const remedy = "do not race a select: to cancel a step, use the step's option cancelOn";
-  warnerOf(logging)(problem, 'unsafe-setting', () => `${problem}; ${remedy}`);
+/**
+ * Returns a problem if an earlier wait that is still open would take this call's event, as it does after it has lost a
+ * race. Waits that were called together, as in `Promise.all`, take one event each.
+ */
+export function findRacedWait(wait: WaitCall, open: readonly WaitCall[]): string | undefined {
+  const eventsOf = ({ type, name, events = [] }: Wait): readonly string[] => (type === 'event' ? [name] : events);
+  const wanted = eventsOf(wait);
+  const name = open
+    .flatMap((earlier) => (earlier.step.cause === wait.step.cause ? [] : eventsOf(earlier)))
+    .find((event) => wait.type === 'close' || wanted.includes(event));
+  const remedy = "instead of racing a wait, use the option timeoutMs of select, or a step's option cancelOn";
+  return name && `it asks for the event ${name} while an earlier wait is open, which would take it; ${remedy}`;
 }

@@ -72,16 +72,6 @@ export class ResultWaiters {
     });
   }
 
-  /** Returns up to `count` awaited transaction ids, in round-robin order. */
-  next(count: number): readonly string[] {
-    const chosen = Array.from(this.#waiters).slice(0, count);
-    for (const [id, waiters] of chosen) {
-      this.#waiters.delete(id); // move to the end of the map
-      this.#waiters.set(id, waiters);
-    }
-    return chosen.map(([id]) => id);
-  }
-
   /** Resolves or rejects the callers waiting for a transaction, if it has ended. */
   settle({ id, state, output }: Pick<TransactionRecord, 'id' | 'state' | 'output'>): void {
     if (!hasEnded(state)) return;

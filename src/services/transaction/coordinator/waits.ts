@@ -3,8 +3,7 @@ import type { Cancel } from '../../../base/core/clock.ts';
 import { TimeoutError } from '../../../base/core/errors.ts';
 import { onDeadline } from '../../../base/waiting/index.ts';
 import { BEGIN } from '../records.ts';
-import { childRecordNames } from './children.ts';
-import { EventCalls } from './compat-event-calls.ts';
+import { childRecordNames, MAX_AWAITED_RECORDS } from './children.ts';
 import { withSlot, eventRecordName, timesOut, type QueuedEvent } from './events.ts';
 import type { EventRef, StepBeginRecord, StoredEvent } from './history.ts';
 import { SagaInbox } from './inbox.ts';
@@ -32,7 +31,6 @@ interface OpenWait extends WaitCall {
  */
 export class Waits {
   readonly inbox: SagaInbox;
-  readonly eventCalls: EventCalls;
   readonly paused: PausedSteps;
   readonly #ledger: SagaLedger;
   readonly #settings: CoordinatorSettings;
@@ -42,6 +40,7 @@ export class Waits {
   readonly #cancellable = new Map<ExecutedStep, (event: QueuedEvent) => void>();
   /** The record names of the events that have cancelled a step. */
   readonly #cancellations = new Set<string>();
+  #hasAwaitedEvent = false;
   #needsCheck = false;
   #stepsNeedCheck = false;
   #isCheckingSteps = false;
@@ -54,8 +53,7 @@ export class Waits {
     this.#settings = settings;
     this.#host = host;
     this.paused = new PausedSteps(settings.clock, () => ledger.ageMs);
-    this.eventCalls = new EventCalls(ledger, settings);
-    this.inbox = new SagaInbox(ledger, this.eventCalls.takenSlots);
+    this.inbox = new SagaInbox(ledger);
   }
 
   get isEmpty(): boolean {
@@ -95,24 +93,28 @@ export class Waits {
     });
   }
 
-  /** Whether the function awaits any of the open waits. */
-  get areAwaited(): boolean {
-    const hasChildren = !this.paused.isEmpty && this.paused.parents.length > 0;
-    return hasChildren || this.#openWaits.some(({ events, promise }) => events !== undefined || promise.isUsed);
+  /** Whether the saga waits for a time, an event or a child. */
+  get areOpen(): boolean {
+    return !this.isEmpty || this.paused.parents.length > 0;
   }
 
   /** Whether the saga has waited for an event, or has been sent one. */
   get involvesEvents(): boolean {
-    return this.inbox.isInUse || !this.inbox.isEmpty || this.eventCalls.names.length > 0;
+    return this.#hasAwaitedEvent || this.inbox.isInUse;
   }
 
   /** The record names of the events that the saga function has read. */
   readRecords(): ReadonlySet<string> {
-    return new Set([...this.inbox.deliveredEvents, ...this.#cancellations, ...this.eventCalls.readRecords()]);
+    return new Set([...this.inbox.deliveredEvents, ...this.#cancellations]);
   }
 
-  /** Drops a wait that has ended, or that a later one has replaced. */
-  remove(step: ExecutedStep): void {
+  /** Marks the events of an ended wait as read. Returns its result in the form that the saga function receives. */
+  deliver({ type, name, events, step }: WaitCall, result: unknown): unknown {
+    if (type === 'event') this.inbox.deliveredEvents.add(eventRecordName(name, step.slot ?? 1));
+    return events ? this.inbox.deliver(result as EventRef[]) : result;
+  }
+
+  #remove(step: ExecutedStep): void {
     this.#openWaits = this.#openWaits.filter((wait) => wait.step !== step);
   }
 
@@ -137,7 +139,8 @@ export class Waits {
   /** Begins a wait, or continues it with its stored deadline. @throws ClaimLostError; NotCommittedError */
   async begin(wait: WaitCall, beginRecord: StepBeginRecord): Promise<void> {
     const { type, name, ms, events, maxAgeMs = Infinity, step } = wait;
-    if (this.#isClosed || this.eventCalls.isReplaced(wait)) return;
+    if (this.#isClosed) return;
+    this.#hasAwaitedEvent ||= type !== 'sleep';
     const ledger = this.#ledger;
     let stored = ledger.history.beginRecordOf(step.label)?.wait;
     if (stored === undefined) {
@@ -150,7 +153,7 @@ export class Waits {
       };
       ledger.add(BEGIN + step.label, { ...beginRecord, wait: stored });
     }
-    if (type === 'close') return this.#take(step, await this.inbox.close(this.eventCalls.names).finally(this.notify));
+    if (type === 'close') return this.#take(step, await this.inbox.close().finally(this.notify));
     this.inbox.listen(events ?? []);
     this.#openWaits.push({ ...wait, untilAgeMs: stored.untilAgeMs ?? Infinity });
     this.#needsCheck = true;
@@ -194,7 +197,10 @@ export class Waits {
   /** Cancels the steps whose event is stored, and resumes those whose child has ended. @throws as {@link begin} */
   async checkSteps(): Promise<void> {
     [this.#stepsNeedCheck, this.#isCheckingSteps] = [false, true];
-    await this.#refreshIfStored(this.#stepRecordNames);
+    const { parents } = this.paused;
+    // A few children are read by name, so that the cost of each does not grow with the parent's history.
+    if (this.#cancellable.size > 0 || parents.length > MAX_AWAITED_RECORDS) await this.#refreshIfStored(this.#stepRecordNames);
+    else if (parents.length > 0) await this.inbox.refreshChildren(childRecordNames(parents, this.#ledger.token));
     this.#isCheckingSteps = false;
     this.#updateSteps();
   }
@@ -217,7 +223,7 @@ export class Waits {
     const [ledger, { store }] = [this.#ledger, this.#settings];
     if (wakeOn.length === 0) return;
     await ledger.flush();
-    const ask = async (): Promise<boolean> => (await store.woken?.([{ id: ledger.id, wakeOn }]))?.length !== 0;
+    const ask = async (): Promise<boolean> => (await store.woken([{ id: ledger.id, wakeOn }])).length > 0;
     if (await ledger.callStore(ask)) await this.#refresh();
   }
 
@@ -277,13 +283,14 @@ export class Waits {
       return this.#ledger.add(eventRecordName(name, slot), withSlot(slot, { ageMs: untilAgeMs }));
     }
     step.slot = event.slot;
-    this.remove(step);
+    if (type === 'event' && event.result !== undefined) this.inbox.take([[name, event.slot ?? 1]]);
+    this.#remove(step);
     if (event.result !== undefined) this.#host.onStepDone(step, event.result);
     else this.#host.onStepFailed(step, new TimeoutError(`the wait for ${name}`, ms, { outcome: 'failed' }));
   }
 
   #take(step: ExecutedStep, events: readonly EventRef[]): void {
-    this.remove(step);
+    this.#remove(step);
     this.inbox.take(events);
     this.#needsCheck = true;
     this.#host.onStepDone(step, JSON.stringify({ value: events }));

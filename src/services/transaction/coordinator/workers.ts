@@ -36,11 +36,7 @@ function drainRuns(clock: Clock, runs: readonly Running[]): Promise<void> {
 
 /** A saga that this process works on. */
 export interface Registration {
-  definition: AnySaga;
-  /** When the saga was registered through an option rather than `work`, if it was. See `compat.ts`. */
-  readonly listedAt?: number;
-  /** When this process first started a transaction of this saga. Tracked only if `listedAt` is set. */
-  startedAt?: number;
+  readonly definition: AnySaga;
 }
 
 /** The sagas that a coordinator works on. If several share a name, the newest wins. */

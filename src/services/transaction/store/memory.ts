@@ -83,9 +83,9 @@ export class MemoryTransactionStore implements TransactionStore {
   }
 
   /** Returns a transaction with the results of its steps, or `null` if no transaction has this id. */
-  async get(id: string): Promise<TransactionHistory | null> {
+  async get(id: string, names?: readonly string[]): Promise<TransactionHistory | null> {
     const entry = this.#find(idToFind(id) ?? '');
-    return entry === undefined ? null : this.#historyOf(entry);
+    return entry === undefined ? null : this.#historyOf(entry, names);
   }
 
   async claim({ owner, names, leaseMs, limit }: ClaimOptions): Promise<readonly TransactionHistory[]> {
@@ -146,6 +146,11 @@ export class MemoryTransactionStore implements TransactionStore {
     return waits.filter(({ id, wakeOn }) => wakeOn.some((name) => this.#find(id)?.steps.has(name))).map(({ id }) => id);
   }
 
+  /** Returns the ids of the given transactions that have ended. */
+  async endedAmong(ids: readonly string[]): Promise<readonly string[]> {
+    return ids.filter((id) => this.#ended.has(id));
+  }
+
   /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
   async overdueNames(overdueMs: number): Promise<readonly string[]> {
     const overdue = this.#dueIndex.entries({ to: [this.#clock.now() - overdueMs, 0] });
@@ -165,7 +170,7 @@ export class MemoryTransactionStore implements TransactionStore {
     return found.slice(0, limit).map((entry) => this.#recordOf(entry)); // a Map keeps insertion order
   }
 
-  /** Returns the positions of a page of transactions. @internal */
+  /** Returns the positions of a page of transactions. */
   async browse(query: BrowseQuery): Promise<readonly BrowsePosition[]> {
     const positions = [...this.#open.values(), ...this.#ended.values()]
       .filter((entry) => matchesFilter(entry, query.filter))
@@ -206,8 +211,8 @@ export class MemoryTransactionStore implements TransactionStore {
     return { ...entry, ageMs: now - createdAt, dueInMs: hasEnded(entry.state) ? null : dueAt - now };
   }
 
-  #historyOf(entry: MemoryTransaction): TransactionHistory {
-    return { ...this.#recordOf(entry), steps: [...entry.steps.values()] };
+  #historyOf(entry: MemoryTransaction, names?: readonly string[]): TransactionHistory {
+    return { ...this.#recordOf(entry), steps: names?.flatMap((name) => entry.steps.get(name) ?? []) ?? [...entry.steps.values()] };
   }
 }
 

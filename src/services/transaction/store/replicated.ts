@@ -1,7 +1,4 @@
-/**
- * Implements `TransactionStore` on a replicated state. Compatibility: each newer call has a fallback, for members that
- * still run an older release.
- */
+/** Implements `TransactionStore` on a replicated state. */
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkName } from '../../../io/sql/table.ts';
@@ -17,18 +14,8 @@ import {
   type TransactionRecord,
   type TransactionStore,
 } from './store.ts';
-import { overdueNamesByCount, suspendByUpdates, wokenByReads } from './fallbacks.ts';
 
-type AllCalls = Calls<typeof transactionState>;
-type NewerCall = 'claimable' | 'cleanable' | 'listIds' | 'overdueNames' | 'page' | 'suspend';
-
-/**
- * The calls of the replicated state. Compatibility: those added after release 0.2.0 are optional, because a program's
- * own wrapper may lack them.
- */
-type StateCalls = Omit<AllCalls, NewerCall> &
-  Partial<Pick<AllCalls, NewerCall>> &
-  Pick<TransactionStore, 'restart' | 'woken'>;
+type StateCalls = Calls<typeof transactionState>;
 
 /**
  * Keeps transactions in a replicated state: they need no database, and continue while a majority of the members is up.
@@ -36,11 +23,18 @@ type StateCalls = Omit<AllCalls, NewerCall> &
  * @param calls - the `state` property of a member or a client that was opened with {@link transactionState}
  */
 export function replicatedTransactions(calls: StateCalls): TransactionStore {
-  const get = async (rawId: string) => {
+  const get = async (rawId: string, names?: readonly string[]): Promise<TransactionHistory | null> => {
     const id = idToFind(rawId);
-    return id === null ? null : ((await readHistories(calls, [id]))[0] ?? null);
+    if (id === null) return null;
+    const [found] = await readPages(calls, [id], { withSteps: names === undefined });
+    if (found === undefined || !names?.length) return found ?? null;
+    const steps = await calls.records(id, names).catch((error: unknown) => {
+      if (!isQuorateError(error, 'unknown-function')) throw error;
+      return null; // Previous release: 1.1.0 lacks this query
+    });
+    return steps === null ? get(id) : { ...found, steps };
   };
-  const store: TransactionStore = {
+  return {
     async create(transaction) {
       checkName('id', transaction.id);
       checkName('name', transaction.name);
@@ -49,11 +43,10 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
     get,
     async claim({ owner, names, leaseMs, limit }) {
       if (limit < 1) return [];
-      const maxCount = Math.floor(limit);
-      const count = await withFallback(calls.claimable?.(names, maxCount), () => maxCount);
+      const count = await calls.claimable(names, Math.floor(limit));
       if (count === 0) return [];
       const ids = await calls.claim(owner, names, leaseMs, count);
-      return (await readHistories(calls, ids)).filter((found) => found.owner === owner);
+      return (await readPages(calls, ids, { withSteps: true })).filter((found) => found.owner === owner);
     },
     async renew(owner, ids, leaseMs) {
       if (ids.length > 0) await calls.renew(owner, ids, leaseMs);
@@ -64,67 +57,32 @@ export function replicatedTransactions(calls: StateCalls): TransactionStore {
     },
     async suspend(id, token, change, wakeOn) {
       for (const { name } of change.steps ?? []) checkName('step', name);
-      return withFallback(calls.suspend?.(id, token, change, wakeOn), () =>
-        suspendByUpdates(store, id, token, change, wakeOn),
-      );
+      return calls.suspend(id, token, change, wakeOn);
     },
-    ...(calls.restart && {
-      async restart(id, token, next) {
-        checkFreshHistory(next);
-        return calls.restart!(id, token, next);
-      },
-    }),
-    woken: (waits) => withFallback(calls.woken?.(waits), () => wokenByReads(store, waits)),
-    endedAmong: (ids) =>
-      withFallback((calls as Pick<TransactionStore, 'endedAmong'>).endedAmong?.(ids), () => undefined),
-    browse: (query) => withFallback((calls as Pick<TransactionStore, 'browse'>).browse?.(query), () => undefined),
-    overdueNames: (overdueMs) =>
-      withFallback(calls.overdueNames?.(overdueMs), () => overdueNamesByCount(store, overdueMs)),
+    async restart(id, token, next) {
+      checkFreshHistory(next);
+      return calls.restart(id, token, next);
+    },
+    woken: (waits) => calls.woken(waits),
+    endedAmong: (ids) => calls.endedAmong(ids),
+    browse: (query) => calls.browse(query),
+    overdueNames: (overdueMs) => calls.overdueNames(overdueMs),
     count: () => calls.count(),
     list(options = {}) {
       const { stuck = false, limit = 100 } = checkOptionKeys('list', options, LIST_OPTIONS);
       const count = limit > 0 ? Math.floor(limit) : limit;
       if (count === 0) return Promise.resolve([]);
-      return withFallback(hasPages(calls) ? listInPages(calls, stuck, count) : undefined, () =>
-        calls.list(stuck, count),
-      );
+      return listInPages(calls, stuck, count);
     },
     async clean(olderThanMs, limit = 1000) {
       checkNumber('olderThanMs', olderThanMs, { min: 0 });
       checkNumber('limit', limit, { min: 1 });
-      return (await withFallback(calls.cleanable?.(olderThanMs), () => true)) ? calls.clean(olderThanMs, limit) : 0;
+      return (await calls.cleanable(olderThanMs)) ? calls.clean(olderThanMs, limit) : 0;
     },
   };
-  return store;
 }
 
-/** Compatibility: falls back if the members run an older release, which lacks the function that was called. */
-async function withFallback<Result>(
-  call: Promise<Result> | undefined,
-  fallback: () => Result | Promise<Result>,
-): Promise<Result> {
-  if (call === undefined) return fallback();
-  return call.catch((error: unknown) => {
-    if (isQuorateError(error, 'unknown-function') || isQuorateError(error, 'command-unavailable')) return fallback();
-    throw error;
-  });
-}
-
-type PageCalls = Pick<AllCalls, 'listIds' | 'page'>;
-
-function hasPages(calls: StateCalls): calls is StateCalls & PageCalls {
-  return calls.page !== undefined && calls.listIds !== undefined;
-}
-
-function readHistories(calls: StateCalls, ids: readonly string[]): Promise<TransactionHistory[]> {
-  return withFallback(hasPages(calls) ? readPages(calls, ids, { withSteps: true }) : undefined, async () => {
-    const found: TransactionHistory[] = [];
-    for (const id of ids) found.push(...(await calls.get([id]))); // several histories may not fit in one message
-    return found;
-  });
-}
-
-async function listInPages(calls: PageCalls, stuck: boolean, limit: number): Promise<TransactionRecord[]> {
+async function listInPages(calls: StateCalls, stuck: boolean, limit: number): Promise<TransactionRecord[]> {
   const found = await readPages(calls, await calls.listIds(stuck, limit), { withSteps: false });
   const isStillListed = ({ state, problem }: TransactionRecord): boolean =>
     !hasEnded(state) && (!stuck || problem !== null);
@@ -137,7 +95,7 @@ async function listInPages(calls: PageCalls, stuck: boolean, limit: number): Pro
  * stale token, so the store rejects any write based on it.
  */
 async function readPages(
-  calls: PageCalls,
+  calls: StateCalls,
   ids: readonly string[],
   { withSteps }: { readonly withSteps: boolean },
 ): Promise<TransactionHistory[]> {

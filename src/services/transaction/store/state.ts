@@ -65,29 +65,6 @@ const OVERHEAD = 150;
 /** The approximate memory used by a transaction, excluding its strings. */
 export const ROW_BYTES = 500;
 
-// Commands that are left out of the state's public type, so that programs which implement all its calls still compile.
-const untypedCommands = {
-  /** Gives a transaction a fresh history. Returns `false` if it has changed since the caller read it. */
-  restart(state: WritableState, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
-    const row = state.rows.get(id);
-    if (row?.token !== token || !statesBefore.committing.includes(row.state)) return false;
-    if ([...state.steps.keys(stepKeyRange(id))].length !== stepCount) return false;
-    removeSteps(state, id);
-    put(state, id, { ...row, ...RESTARTED, name, token: token + 1 });
-    return update(state, id, token + 1, { steps, dueInMs: 0 });
-  },
-};
-const untypedQueries = {
-  /** Returns the positions of a page of transactions. */
-  browse: (state: ReadableState, query: BrowseQuery): BrowsePosition[] => takePage(positionsOf(state, query), query),
-  /** Returns the ids of the given transactions that have ended. */
-  endedAmong: ({ rows }: ReadableState, ids: readonly string[]): string[] =>
-    ids.filter((id) => hasEnded(rows.get(id)?.state ?? 'open')),
-  /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
-  woken: ({ steps }: ReadableState, waits: AwaitedRecords): string[] =>
-    waits.filter(({ id, wakeOn }) => wakeOn.some((name) => steps.has(`${id}\0${name}`))).map(({ id }) => id),
-};
-
 /**
  * Transactions as a replicated state: `openMember({ id, members, directory, state: transactionState })` opens a member,
  * and `replicatedTransactions(member.state)` is the store.
@@ -130,7 +107,15 @@ export const transactionState = /* @__PURE__ */ defineBuiltInState(
       if (wakeOn.some((name) => state.steps.has(`${id}\0${name}`))) update(state, id, token, { dueInMs: 0 });
       return true;
     },
-    ...(untypedCommands as object),
+  /** Gives a transaction a fresh history. Returns `false` if it has changed since the caller read it. */
+  restart(state, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
+    const row = state.rows.get(id);
+    if (row?.token !== token || !statesBefore.committing.includes(row.state)) return false;
+    if ([...state.steps.keys(stepKeyRange(id))].length !== stepCount) return false;
+    removeSteps(state, id);
+    put(state, id, { ...row, ...RESTARTED, name, token: token + 1 });
+    return update(state, id, token + 1, { steps, dueInMs: 0 });
+  },
     /** Returns how many transactions were deleted. */
     clean(state, olderThanMs: number, limit: number): number {
       let count = 0;
@@ -179,7 +164,22 @@ export const transactionState = /* @__PURE__ */ defineBuiltInState(
       const [oldest] = state.ended.keys(keyRangeUpTo(state.context.time - olderThanMs));
       return oldest !== undefined;
     },
-    ...(untypedQueries as object),
+  /** Returns the positions of a page of transactions. */
+  browse: (state, query: BrowseQuery): BrowsePosition[] => takePage(positionsOf(state, query), query),
+  /** Returns the ids of the given transactions that have ended. */
+  endedAmong: ({ rows }, ids: readonly string[]): string[] =>
+    ids.filter((id) => hasEnded(rows.get(id)?.state ?? 'open')),
+  /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
+  woken: ({ steps }, waits: AwaitedRecords): string[] =>
+    waits.filter(({ id, wakeOn }) => wakeOn.some((name) => steps.has(`${id}\0${name}`))).map(({ id }) => id),
+    /** Returns those of these step records that exist, or `null` if they do not fit into a page. */
+    records({ steps }, id: string, names: readonly string[]): StepRecord[] | null {
+      const found = names.flatMap((name) => {
+        const value = steps.get(`${id}\0${name}`);
+        return value === undefined ? [] : { name, value };
+      });
+      return found.reduce((sum, record) => sum + lengthOf(record), 0) > PAGE_LENGTH ? null : found;
+    },
     /** Returns the names of the transactions that have been claimable for more than `overdueMs`. */
     overdueNames({ rows, due, context }, overdueMs: number): string[] {
       const ids = due.values({ to: timeKey(context.time - overdueMs, '') });

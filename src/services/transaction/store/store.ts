@@ -160,8 +160,12 @@ export interface TransactionStore {
    * transaction.
    */
   create(transaction: NewTransaction): Promise<TransactionRecord | null>;
-  /** Returns a transaction with the results of its steps, or `null` if no transaction has this id. */
-  get(id: string): Promise<TransactionHistory | null>;
+  /**
+   * Returns a transaction with the results of its steps, or `null` if no transaction has this id.
+   *
+   * @param names - the step records to read, if not all; the others may be left out
+   */
+  get(id: string, names?: readonly string[]): Promise<TransactionHistory | null>;
   /**
    * Claims transactions that are due, the longest due first. May claim fewer than `limit`, to keep its answer small:
    * the coordinator asks again until it gets none. Should write nothing when none is due.
@@ -178,47 +182,33 @@ export interface TransactionStore {
    * Like {@link update}, for a change that ends the claim to wait for events. If the transaction has a step record with
    * a name in `wakeOn`, it is due at once, whatever `change.dueInMs` says. This is atomic: an `update` that adds such a
    * record is either seen by this call, or takes effect after it.
-   *
-   * Without this method, the coordinator reads the records after `update`. A crash between the two could hide an event,
-   * so it also resumes each transaction that waits for an event once an hour.
    */
-  suspend?(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean>;
+  suspend(id: string, token: number, change: TransactionChange, wakeOn: readonly string[]): Promise<boolean>;
   /**
    * Returns the ids of the transactions that have a step record with a name in their `wakeOn`. A coordinator calls it
-   * once per poll for its running sagas that wait for events. Without this method, it calls {@link get} for each of
-   * them.
+   * once per poll for its running sagas that wait for events.
    */
-  woken?(waits: readonly { readonly id: string; readonly wakeOn: readonly string[] }[]): Promise<readonly string[]>;
+  woken(waits: readonly { readonly id: string; readonly wakeOn: readonly string[] }[]): Promise<readonly string[]>;
   /**
    * Gives a transaction a fresh history, in one atomic write. It becomes `open` and due, with the next token, no owner,
    * no failed attempts, no problem and no output. Its input and age stay. Resolves with `false`, and changes nothing,
    * unless the token is current, the state is `open` or `committing`, and the transaction has exactly `stepCount` step
    * records.
-   *
-   * Without this method, a saga that calls `continueAsNew` needs attention.
    */
-  restart?(
+  restart(
     id: string,
     token: number,
     next: { readonly name: string; readonly steps: readonly StepRecord[]; readonly stepCount: number },
   ): Promise<boolean>;
   /**
    * Returns the distinct names of the transactions that have been claimable for more than `overdueMs`, without reading
-   * those that are not due. Without this method, each coordinator calls {@link count} once a minute.
+   * those that are not due.
    */
-  overdueNames?(overdueMs: number): Promise<readonly string[]>;
-  /**
-   * Returns the ids of the given transactions that have ended, or `undefined` if they must be read one by one.
-   *
-   * @internal
-   */
-  endedAmong?(ids: readonly string[]): Promise<readonly string[] | undefined>;
-  /**
-   * Returns the positions of a page of transactions, or `undefined` if the server is too old for that.
-   *
-   * @internal
-   */
-  browse?(query: BrowseQuery): Promise<readonly BrowsePosition[] | undefined>;
+  overdueNames(overdueMs: number): Promise<readonly string[]>;
+  /** Returns the ids of the given transactions that have ended. */
+  endedAmong(ids: readonly string[]): Promise<readonly string[]>;
+  /** Returns the positions of a page of transactions, for the status page. */
+  browse(query: BrowseQuery): Promise<readonly BrowsePosition[]>;
   /** Counts the transactions that have not ended, for each name. */
   count(): Promise<readonly TransactionCount[]>;
   /** Lists the transactions that have not ended, oldest first. */
@@ -242,10 +232,10 @@ export function hasEnded(state: TransactionState): boolean {
 }
 
 /** The name and records with which {@link TransactionStore.restart} continues a transaction. */
-export type FreshHistory = Parameters<Required<TransactionStore>['restart']>[2];
+export type FreshHistory = Parameters<TransactionStore['restart']>[2];
 
 /** The argument of {@link TransactionStore.woken}. */
-export type AwaitedRecords = Parameters<Required<TransactionStore>['woken']>[0];
+export type AwaitedRecords = Parameters<TransactionStore['woken']>[0];
 
 /** The fields that {@link TransactionStore.restart} resets. */
 export const RESTARTED = { state: 'open', owner: null, output: null, attempts: 0, problem: null } as const;
@@ -306,7 +296,7 @@ export interface LocalStore extends TransactionStore {
   /** Like `update`, within the caller's database transaction. */
   updateIn(query: Query, id: string, token: number, change: TransactionChange): Promise<boolean>;
   /** Like `update`, for a change that may safely be lost in a database crash. */
-  updateUnforced?(id: string, token: number, change: TransactionChange): Promise<boolean>;
+  updateUnforced(id: string, token: number, change: TransactionChange): Promise<boolean>;
 }
 
 export function isLocal(store: TransactionStore): store is LocalStore {

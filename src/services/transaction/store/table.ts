@@ -190,7 +190,7 @@ export class TransactionTable implements TransactionStore {
   }
 
   /** Returns a transaction with the results of its steps, or `null` if no transaction has this id. */
-  async get(id: string): Promise<TransactionHistory | null> {
+  async get(id: string, names?: readonly string[]): Promise<TransactionHistory | null> {
     const wanted = idToFind(id);
     if (wanted === null) return null;
     await this.#table.checkFormat(this.#calls);
@@ -198,7 +198,7 @@ export class TransactionTable implements TransactionStore {
       const select = `SELECT ${this.#columns} FROM ${this.#table.name} WHERE id = $1`;
       const [row] = await this.#run(query, select, [wanted]);
       if (row === undefined) return null;
-      return (await this.#withSteps(query, [recordOf(row)]))[0]!;
+      return (await this.#withSteps(query, [recordOf(row)], names))[0]!;
     });
   }
 
@@ -366,7 +366,7 @@ export class TransactionTable implements TransactionStore {
     return waits.filter(({ id, wakeOn }) => wakeOn.some((name) => found.has(`${id}\0${name}`))).map(({ id }) => id);
   }
 
-  /** Returns the ids of the given transactions that have ended. @internal */
+  /** Returns the ids of the given transactions that have ended. */
   async endedAmong(ids: readonly string[]): Promise<readonly string[]> {
     const rows = await this.#read(`SELECT id, due FROM ${this.#table.name} WHERE id IN (${placeholders(ids, 1)})`, ids);
     return rows.filter((row) => Number(row['due']) < 0).map((row) => row['id'] as string);
@@ -402,7 +402,7 @@ export class TransactionTable implements TransactionStore {
     return (await this.#read(select)).map(recordOf);
   }
 
-  /** Returns the positions of a page of transactions. @internal */
+  /** Returns the positions of a page of transactions. */
   async browse({ filter, after, limit }: BrowseQuery): Promise<readonly BrowsePosition[]> {
     const { add, values } = new Parameters();
     const [time, range] = selectsEnded(filter) ? ['due', 'due < 0'] : ['began', 'due > 0'];
@@ -447,10 +447,12 @@ export class TransactionTable implements TransactionStore {
     return this.#calls.connection((query) => this.#run(query, select, values));
   }
 
-  async #withSteps(query: Query, records: readonly TransactionRecord[]): Promise<TransactionHistory[]> {
-    const select = `SELECT transaction_id, step, value FROM ${this.#steps.name} WHERE transaction_id IN (${placeholders(records, 1)})`;
+  async #withSteps(query: Query, records: readonly TransactionRecord[], names?: readonly string[]): Promise<TransactionHistory[]> {
+    if (names?.length === 0) return records.map((record) => ({ ...record, steps: [] }));
+    const named = names ? ` AND step IN (${placeholders(names, records.length + 1)})` : '';
+    const select = `SELECT transaction_id, step, value FROM ${this.#steps.name} WHERE transaction_id IN (${placeholders(records, 1)})${named}`;
     const steps = new Map(records.map(({ id }): [string, StepRecord[]] => [id, []]));
-    const rows = await this.#run(query, select, [...steps.keys()]);
+    const rows = await this.#run(query, select, [...steps.keys(), ...(names ?? [])]);
     for (const row of rows)
       steps.get(row['transaction_id'] as string)?.push({ name: row['step'] as string, value: row['value'] as string });
     return records.map((record) => ({ ...record, steps: steps.get(record.id)! }));

@@ -2,10 +2,11 @@
  * Starts, crashes, freezes and restarts one member of a simulated app. The `world` is the simulated environment (clock,
  * network and trace) that all members share, and the `program` is the user's code that runs in each.
  */
+import type { App } from '../../../services/app/app.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkFunction, checkNumber, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { sleepInBackground, unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
@@ -21,13 +22,18 @@ import { createSimulatedApp, createAppSettings } from './apps.ts';
 import { tearingFiles, type TearingFiles } from './files.ts';
 import type { Origin } from './origin.ts';
 import { SimulatedProcess } from './process.ts';
-import type { TestAppOptions, TestHost, TestProgram } from './test-app.ts';
+import type { TestAppOptions, TestHost } from './test-app.ts';
 import type { AppWorld } from './world.ts';
 import { observeWrites } from './writes.ts';
 
 /** The options of a test app that only members take. */
 export const MEMBER_KEYS =
   `${RAFT_TUNING_KEYS} maxBytes maxKeys segmentBytes onWarning maxSessions sessionTimeoutMs` as const;
+
+/** What each simulated process runs. It is typed as a method, so that `app` may also be declared as a `RunningApp`. */
+export type Main<ProcessApp, Host, Result> = {
+  main(this: void, app: ProcessApp, host: Host): Result | PromiseLike<Result>;
+}['main'];
 
 /** The timeout for a program's start, in milliseconds. */
 const START_TIMEOUT_MS = 120_000;
@@ -46,7 +52,7 @@ interface Incarnation {
   readonly transport: Transport;
   readonly journal: SlowJournal;
   readonly ended: AbortController;
-  /** Resolves with the result of the program's `start`. */
+  /** Resolves with the result of the program. */
   readonly started: PromiseWithResolvers<unknown>;
   /** `null` while the app is opening or stopping. */
   app: RunningApp | null;
@@ -60,7 +66,7 @@ export class SimulatedMember implements Member {
   definition: AnyState;
   clockOffsetMs = 0;
   readonly #world: AppWorld;
-  readonly #program: (host: TestHost) => TestProgram;
+  readonly #program: Main<App, TestHost, unknown>;
   readonly #random: () => number;
   readonly #store = new MemoryStore();
   readonly #files: TearingFiles;
@@ -68,7 +74,7 @@ export class SimulatedMember implements Member {
   /** Resolves at the next crash or stop. */
   #interrupted = Promise.withResolvers<void>();
 
-  constructor(id: NodeId, definition: AnyState, world: AppWorld, program: (host: TestHost) => TestProgram) {
+  constructor(id: NodeId, definition: AnyState, world: AppWorld, program: Main<App, TestHost, unknown>) {
     this.id = id;
     this.definition = definition;
     this.#world = world;
@@ -199,13 +205,11 @@ export class SimulatedMember implements Member {
     const { owner: simProcess, transport } = incarnation;
     const sql = this.#world.database?.connect(simProcess, id);
     const host = { id, transport, ...(sql && { pool: sql.pool }) };
-    const program = checkOptions('the result of program', this.#program(host), 'an object with start');
-    checkFunction('start of the program', program.start);
     const settings = createAppSettings(simProcess, id);
     const engine = sql?.engine ?? (await this.#openReplica(incarnation, state, settings));
     const app = (incarnation.app = createSimulatedApp(simProcess, engine, settings));
     observeWrites(app, simProcess, state);
-    this.#supervise(incarnation, () => program.start(app, host)).catch((error: unknown) => this.#world.fail(id, error));
+    this.#supervise(incarnation, () => this.#program(app, host)).catch((error: unknown) => this.#world.fail(id, error));
   }
 
   async #openReplica(incarnation: Incarnation, state: AnyState, settings: AppSettings): Promise<AppEngine> {

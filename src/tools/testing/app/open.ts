@@ -1,3 +1,5 @@
+import type { Database } from '../../../io/sql/database.ts';
+import type { App } from '../../../services/app/app.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
 import { onAbort } from '../../../base/waiting/index.ts';
@@ -7,17 +9,17 @@ import { faultControls } from '../state/open-cluster.ts';
 import { checkDefinition, checkSettings } from '../state/options.ts';
 import { openTestClient, SHARED_KEYS } from './apps.ts';
 import { prepareDatabase, type DatabaseFixture } from './database/fixture.ts';
-import type { DatabaseTestApp, DatabaseTestAppOptions, DatabaseTestProgram } from './database/types.ts';
+import type { DatabaseTestApp, DatabaseTestAppOptions, DatabaseTestHost } from './database/types.ts';
 import { EventFaults } from './event-faults.ts';
 import { exploration } from './scenario-runner.ts';
 import { simulateGlobals } from './globals.ts';
-import { MEMBER_KEYS, SimulatedMember } from './member.ts';
-import type { TestApp, TestAppOptions, TestHost, TestProgram } from './test-app.ts';
+import { MEMBER_KEYS, SimulatedMember, type Main } from './member.ts';
+import type { TestApp, TestAppOptions, TestHost } from './test-app.ts';
 import { onTestTimeout } from './test-timeout.ts';
 import { AppWorld } from './world.ts';
 import '../../../services/app/embedded/add-job-type.ts';
 
-const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state program database sqlFaults` as const;
+const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state database sqlFaults` as const;
 
 /**
  * Runs an application in several simulated processes that share an in-process database, each with the real SQL engine.
@@ -51,8 +53,8 @@ const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state program databas
  * @throws whatever `main` throws
  */
 export function openTestApp<Result = unknown>(
-  options: DatabaseTestAppOptions<Result>,
-  main?: DatabaseTestProgram<Result>['start'],
+  options: DatabaseTestAppOptions,
+  main?: Main<App & { readonly database: Database }, DatabaseTestHost, Result>,
 ): Promise<DatabaseTestApp<Result>>;
 /**
  * Runs an application in several simulated processes, each with an embedded app. The same seed gives the same run.
@@ -69,13 +71,14 @@ export function openTestApp<Result = unknown>(
  * `promisify(setTimeout)`, inside the program or `run`. The clock waits for WebCrypto and for functions such as
  * `scrypt`.
  *
- * @param main - runs in each process, and again at each restart: see `start` of {@link TestProgram}
+ * @param main - runs in each process, and again at each restart. It starts workers, consumers and servers, and
+ *   returns. If it rejects with a temporary error, such as a timeout, the process restarts. Any other error fails the test
  * @throws InvalidOptionError
  * @throws whatever `main` throws
  */
 export function openTestApp<State extends AnyState = AnyState, Result = unknown>(
-  options?: TestAppOptions<State, Result> & { readonly database?: undefined },
-  main?: TestProgram<State, Result>['start'],
+  options?: TestAppOptions<State> & { readonly database?: undefined },
+  main?: Main<App<State>, TestHost, Result>,
 ): Promise<TestApp<State, Result>>;
 export async function openTestApp(rawOptions: object = {}, main?: unknown): Promise<unknown> {
   const options: TestAppOptions & { readonly database?: object; readonly sqlFaults?: unknown } = rawOptions;
@@ -83,7 +86,7 @@ export async function openTestApp(rawOptions: object = {}, main?: unknown): Prom
   checkSqlFaults(options);
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
-  const program = resolveProgram(options, main as TestProgram['start'] | undefined);
+  const program = checkFunction('main', (main ?? (() => {})) as Main<App, TestHost, unknown>);
   const explorationRun = exploration.getStore();
   const timedOut = explorationRun?.timedOut ?? (options.database === undefined ? undefined : timeoutSignal());
   timedOut?.throwIfAborted();
@@ -134,16 +137,6 @@ async function openDatabaseFixture(database: object, { state }: TestAppOptions):
 
 async function refuseLeader(): Promise<never> {
   throw new QuorateError('not-supported', 'an app on a database has no leader; choose a process from ids');
-}
-
-function resolveProgram<State extends AnyState, Result>(
-  { program }: TestAppOptions<State, Result>,
-  main: TestProgram<State>['start'] | undefined,
-): (host: TestHost) => TestProgram<State> {
-  const start = checkFunction('main', main ?? (() => {}));
-  if (program === undefined) return () => ({ start });
-  if (main !== undefined) throw new InvalidOptionError('main', main, 'left out, since the option program has start');
-  return checkFunction('program', program);
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../base/core/node-id.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
-import type { App, RunningApp, AppSettings } from '../../../services/app/app.ts';
+import type { RunningApp, AppSettings } from '../../../services/app/app.ts';
 import type { MemberSettings } from '../../../services/app/embedded/member.ts';
 import type { FaultOptions } from '../state/faults.ts';
 import type { Disturbances } from '../state/network.ts';
@@ -16,17 +16,8 @@ export interface TestHost {
   readonly transport: Transport;
 }
 
-/** What one simulated process runs. */
-export interface TestProgram<State extends AnyState = AnyState, Result = unknown> {
-  /**
-   * Starts workers, consumers and servers, and returns. If it rejects with a temporary error, such as a timeout, the
-   * process restarts. Any other error fails the test.
-   */
-  start(this: void, app: App<State>, host: TestHost): Result | PromiseLike<Result>; // a method, so that `app` may also be declared as a `RunningApp`
-}
-
 /** Options of {@link openTestApp}. Those of a member, such as `snapshotEveryEntries`, are passed to each member. */
-export interface TestAppOptions<State extends AnyState = AnyState, Result = unknown>
+export interface TestAppOptions<State extends AnyState = AnyState>
   extends
     Omit<TestClusterOptions, 'openNode'>,
     Pick<AppSettings, 'coordinator'>,
@@ -35,8 +26,6 @@ export interface TestAppOptions<State extends AnyState = AnyState, Result = unkn
   readonly state?: State;
   /** How often idle workers and consumers look for work, in milliseconds. @defaultValue that of `openApp` */
   readonly pollMs?: number;
-  /** Creates the program each time a process starts, before its app opens. @defaultValue `main` */
-  readonly program?: (host: TestHost) => TestProgram<State, Result>;
 }
 
 /** Options of `withFaults` of a {@link TestApp}. */

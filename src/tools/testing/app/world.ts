@@ -162,7 +162,7 @@ export class AppWorld extends World {
     if (caller === simProcess || caller === this.test || this.#hasWarned) return;
     this.#hasWarned = true;
     const problem = `${caller.id} calls the app of another process (${simProcess.id}), and will hang when that crashes`;
-    const remedy = 'simulated processes share module variables, so keep the app in a variable of the option program';
+    const remedy = 'simulated processes share module variables, so keep the app in a variable of main';
     this.record(problem);
     warn(this.settings.options, 'simulation-failed', `${problem}; ${remedy}`);
   }

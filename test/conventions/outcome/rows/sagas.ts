@@ -35,7 +35,8 @@ const runSaga =
     const definition = saga('writes', (step) => step('write', work, { undo, maxAttempts: 2 }));
     const store = new MemoryTransactionStore({ clock });
     const options = { store: isStoreFaulty ? trial.faulty(store) : store, clock, onProblem() {} };
-    const coordinator = trial.subject(openCoordinator({ ...options, transactions: [definition] }));
+    const coordinator = trial.subject(openCoordinator({ ...options }));
+    coordinator.work([definition]);
     return [() => coordinator.run(definition, 'id', undefined, { signal: trial.signal })];
   };
 

@@ -167,8 +167,9 @@ export const sqlite: Table = {
       const definition = t.saga('s', async (step) => {
         await step('local', t.inDatabase(fence, { run: async (query) => void (await insert(query)) }));
       });
-      const options = { store, clock: trial.clock, transactions: [definition], onProblem() {} };
+      const options = { store, clock: trial.clock, onProblem() {} };
       const coordinator = trial.subject(t.openCoordinator(options));
+      coordinator.work([definition]);
       const view = async (): Promise<boolean> => (await new t.TransactionTable(direct).get('id')) !== null;
       return [() => coordinator.run(definition, 'id'), view];
     }),

@@ -53,7 +53,8 @@ it('concurrent sagas share log entries, and keep their own async context', async
     await step('charge', () => 1, { pivot: true });
     return context.getStore();
   });
-  await using sagas = openCoordinator({ store: app.transactions, transactions: [order], clock });
+  await using sagas = openCoordinator({ store: app.transactions, clock });
+  sagas.work([order]);
   const numbers = Array.from({ length: 64 }, (_, at) => at);
   const { entries } = await costOf(async (round) => {
     const results = numbers.map((at) => context.run(at, () => sagas.run(order, `${round}-${at}`)));

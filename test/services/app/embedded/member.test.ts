@@ -95,8 +95,8 @@ describe('an app member', () => {
     'writes nothing while a worker, a consumer, a coordinator and a lock are idle',
     inCluster('a', async (cluster) => {
       const a = await cluster.startAll();
-      const transactions = [saga('other', async () => {})];
-      await using _ = openCoordinator({ store: a.transactions, transactions, clock: cluster.clock });
+      await using sagas = openCoordinator({ store: a.transactions, clock: cluster.clock });
+      sagas.work([saga('other', async () => {})]);
       a.jobs.queue('mails').work(() => {});
       a.streams.stream('sales').consume('mail', () => {});
       await writeToAll(a, 'one');

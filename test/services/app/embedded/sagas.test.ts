@@ -25,7 +25,8 @@ it(
     const { transactions: store } = await cluster.startAll(options);
     const [charge, input] = [vi.fn(() => 7), 'x'.repeat(500)];
     const order = saga('order', async (step, _: string) => [await step('charge', charge), await step.event('paid')]);
-    await using sagas = openCoordinator({ store, transactions: [order], clock: cluster.clock });
+    await using sagas = openCoordinator({ store, clock: cluster.clock });
+    sagas.work([order]);
     await sagas.start(order, 'a', input);
     await sagas.send('a', 'paid', 8);
     await sagas.result('a');
@@ -50,7 +51,8 @@ it(
       await step.event('sent');
       return 7;
     });
-    await using sagas = openCoordinator({ store, transactions: [order], clock: cluster.clock });
+    await using sagas = openCoordinator({ store, clock: cluster.clock });
+    sagas.work([order]);
     const deliver = async () => {
       for (const id of '123') expect(await sagas.send('a', 'paid', body, { id })).toBe(true);
       expect(await sagas.send('a', 'sent', body)).toBe(true);

@@ -219,7 +219,8 @@ export function branchCases(fixture: DatabaseFixture): void {
         await both.comes;
         await step('second', change(second));
       });
-      await using running = openCoordinator({ store: coordinator.store, transactions: [changeTwo] });
+      await using running = openCoordinator({ store: coordinator.store });
+      running.work([changeTwo]);
       const ends = await Promise.allSettled([
         running.run(changeTwo, 'deadlock 1', [1, 2]),
         running.run(changeTwo, 'deadlock 2', [2, 1]),

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { FinalError, saga, type ParentStep, type StepContext } from '../../../../src/entries/transaction.ts';
+import { FinalError, saga, type SagaStep, type StepContext } from '../../../../src/entries/transaction.ts';
 import { Scene } from './scene.ts';
 
 const MINUTE = 60_000;
@@ -18,9 +18,9 @@ it('a failing step is retried on time while a parallel step runs', async () => {
   expect(scene.log).toEqual(['notified']);
 });
 
-it('`pauseOnBug` pauses a saga if a bug is among the errors of `Promise.any`', async () => {
+it('a saga pauses if a bug is among the errors of `Promise.any`', async () => {
   const scene = new Scene();
-  const job = saga('job', (step) => Promise.any([step('a', refuse), fail()]), { pauseOnBug: true });
+  const job = saga('job', (step) => Promise.any([step('a', refuse), fail()]));
   await expect(scene.settle(scene.open([job]).run(job, 'j'))).rejects.toMatchObject({ code: 'needs-attention' });
 });
 
@@ -85,8 +85,8 @@ describe('compensations', () => {
   });
 });
 
-describe.each([false, true])('with `pauseOnBug: %s`', (pauseOnBug) => {
-  it.each<[string, (step: ParentStep) => unknown, number]>([
+describe('errors of a saga', () => {
+  it.each<[string, (step: SagaStep) => unknown, number]>([
     ['a `FinalError`', refuse, 0],
     ['a listed class', () => Promise.reject(new SoldOut()), 0],
     ['a refused step', (step) => step('a', refuse), 0],
@@ -94,23 +94,22 @@ describe.each([false, true])('with `pauseOnBug: %s`', (pauseOnBug) => {
     ['the refusal of all steps in `Promise.any`', (step) => Promise.any([step('a', refuse), step('b', refuse)]), 0],
     ["a step's timeout", (step) => step('a', fail, { timeoutMs: 500 }), 0],
     ["the saga's timeout", (step) => step.sleep('a', MINUTE), 0],
-    ['a step with an invalid option', (step) => step('a', () => void saga('b', fail, { attentionAfter: 0 })), 1],
     ['a step that has used up its attempts', (step) => step('a', fail, { maxAttempts: 2 }), 1],
   ])('%s aborts a saga', async (_, run, reports) => {
     const scene = new Scene();
-    const job = saga('job', run, { pauseOnBug, errors: { SoldOut }, timeoutMs: 5000 });
+    const job = saga('job', run, { errors: { SoldOut }, timeoutMs: 5000 });
     await expect(scene.settle(scene.open([job]).run(job, 'j'))).rejects.toMatchObject({ code: 'transaction-aborted' });
     expect(scene.problems).toHaveLength(reports);
   });
 
-  it(`a bug after a wait is reported, and the saga ${pauseOnBug ? 'continues after a fix' : 'aborts'}`, async () => {
+  it('a bug after a wait is reported, and the saga continues after a fix', async () => {
     const [scene, undo] = [new Scene(), vi.fn()];
     const release = (afterWait: () => string) => {
-      const run = async (step: ParentStep) => {
+      const run = async (step: SagaStep) => {
         await step('charge', () => {}, { undo });
         return step.sleep('wait', 5000).then(afterWait);
       };
-      return saga('order', run, { pauseOnBug });
+      return saga('order', run);
     };
     const buggy = release(() => (undefined as unknown as string).trim());
     const first = scene.open([buggy]);
@@ -121,7 +120,7 @@ describe.each([false, true])('with `pauseOnBug: %s`', (pauseOnBug) => {
     scene.open([release(() => 'shipped')]);
     await scene.clock.run(2 * MINUTE);
     expect([(await scene.store.get('o'))?.state, undo.mock.calls.length]).toEqual(
-      pauseOnBug ? ['committed', 0] : ['aborted', 1],
+      ['committed', 0],
     );
   });
 });

@@ -3,7 +3,6 @@ import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.ts';
 import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.ts';
-import { ResultWaiters } from '../../../../src/services/transaction/coordinator/waiters.ts';
 import { dyingStore, Scene } from './scene.ts';
 
 let scene: Scene;
@@ -195,8 +194,7 @@ it('a coordinator continues after a temporary store outage', async () => {
 
 it.each([
   [{ store: null as never }, 'store'],
-  [{ transactions: [transfer(), transfer()] }, 'transactions'],
-  [{ transactions: [(() => null) as never] }, 'transactions'],
+  [{ transactions: [transfer()] } as never, 'transactions'],
   [{ maxRunning: 0 }, 'maxRunning'],
 ])('a coordinator rejects invalid options', (options, option) => {
   expect(() => scene.open([], options)).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
@@ -265,8 +263,6 @@ it.each([
   expect([await beginning.create(), await later.create()]).toEqual([isOurs, false]);
 });
 
-it('awaited transactions are polled round-robin when they exceed one batch', () => {
-  const waiters = new ResultWaiters(10);
-  for (const id of ['a', 'b', 'c']) void waiters.wait(id);
-  expect([waiters.next(2), waiters.next(2), waiters.next(2)].flat().join('')).toBe('abcabc');
+it.each([[[transfer(), transfer()]], [[(() => null) as never]]])('`work` refuses duplicates and non-sagas (%#)', (sagas) => {
+  expect(() => scene.open(sagas)).toThrow(expect.objectContaining({ code: 'invalid-option', option: 'sagas' }));
 });

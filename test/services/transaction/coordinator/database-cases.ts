@@ -1,3 +1,4 @@
+import { wrapStore } from './scene.ts';
 import { beforeAll, expect, it } from 'vitest';
 import { TimeoutError } from '../../../../src/entries/core.ts';
 import {
@@ -47,7 +48,8 @@ export function sagaCases(fixture: DatabaseFixture): void {
     const book = saga('book', (step) =>
       step('seat', inDatabase(fence, { run, cancel: () => cancels++, alwaysCancel: true })),
     );
-    await using coordinator = openCoordinator({ store, transactions: [book] });
+    await using coordinator = openCoordinator({ store });
+    coordinator.work([book]);
     await expect(coordinator.run(book, 'always cancelled')).rejects.toMatchObject({ code: 'transaction-aborted' });
     expect(cancels).toBe(1);
   });
@@ -73,7 +75,8 @@ export function sagaCases(fixture: DatabaseFixture): void {
     work: (coordinator: Coordinator) => Promise<Result>,
     over: TransactionStore = store,
   ) => {
-    const coordinator = openCoordinator({ store: over, transactions: [transfer, change], pollMs: 20 });
+    const coordinator = openCoordinator({ store: over, pollMs: 20 });
+    coordinator.work([transfer, change]);
     try {
       return await work(coordinator);
     } finally {
@@ -100,7 +103,8 @@ export function sagaCases(fixture: DatabaseFixture): void {
 
   it('stores a BigInt step result, and finds no transaction for an invalid id', async () => {
     const kind = saga('count', (step: Step) => step('count', inDatabase(fence, { run: () => 1n })));
-    await using coordinator = openCoordinator({ store, transactions: [kind] });
+    await using coordinator = openCoordinator({ store });
+    coordinator.work([kind]);
     expect(await coordinator.run(kind, 'big')).toBe(1n);
     const repeated = await fence.run({ transaction: 'big', branch: 'count', operation: 'run' }, () => 2n);
     expect(repeated.result).toBe(1n);
@@ -136,7 +140,8 @@ export function sagaCases(fixture: DatabaseFixture): void {
   it('aborts immediately if the fence table is missing, and explains how to create it', async () => {
     const without = new BranchFence(fixture.database, { table: 'no_fence' });
     const kind = saga('without', (step: Step) => step('debit', inDatabase(without, { run: () => null })));
-    await using coordinator = openCoordinator({ store, transactions: [kind] });
+    await using coordinator = openCoordinator({ store });
+    coordinator.work([kind]);
     const message = /step debit failed: .*no_fence.*createTable\(\)/s;
     await expect(coordinator.run(kind, 'w1')).rejects.toThrow(message);
   });
@@ -152,7 +157,8 @@ export function sagaCases(fixture: DatabaseFixture): void {
       });
       throw new FinalError('no');
     });
-    await using coordinator = openCoordinator({ store, transactions: [kind], pollMs: 20 });
+    await using coordinator = openCoordinator({ store, pollMs: 20 });
+    coordinator.work([kind]);
     await expect(coordinator.run(kind, 'l1')).rejects.toThrow(
       /needs attention: undoing debit fails: .*createTable\(\)/s,
     );
@@ -165,14 +171,9 @@ export function sagaCases(fixture: DatabaseFixture): void {
   it("writes once before each step if the store is not in the steps' database", async () => {
     const writes: string[] = [];
     const counting: TransactionStore = {
+      ...wrapStore(store),
       create: (transaction) => (writes.push('create'), store.create(transaction)),
       update: (id, token, change) => (writes.push(change.state ?? 'other'), store.update(id, token, change)),
-      get: (id) => store.get(id),
-      claim: (options) => store.claim(options),
-      renew: (...given) => store.renew(...given),
-      count: () => store.count(),
-      list: (options) => store.list(options),
-      clean: (...given) => store.clean(...given),
     };
     const [from, to] = [await open(), await open()];
     await withCoordinator((coordinator) => coordinator.run(transfer, `pay ${from}`, [from, to, false]), counting);
@@ -183,7 +184,8 @@ export function sagaCases(fixture: DatabaseFixture): void {
     const failing = saga('failing', (step: Step) => step('call', () => Promise.reject(new Error('unexpected \0'))), {
       ...{ attentionAfter: 1, firstPauseMs: 60_000 },
     });
-    await using coordinator = openCoordinator({ store, transactions: [failing] });
+    await using coordinator = openCoordinator({ store });
+    coordinator.work([failing]);
     await expect(coordinator.run(failing, 'f1', null)).rejects.toMatchObject({ code: 'needs-attention' });
     expect(await coordinator.operator.list({ stuck: true })).toMatchObject([{ id: 'f1' }]);
   });

@@ -45,8 +45,11 @@ export function jointCases(fixture: DatabaseFixture): void {
       return result;
     });
   };
-  const open = (database: Database, transactions: readonly AnySaga[] = [transferBy(database)]): Coordinator =>
-    openCoordinator({ store: new TransactionTable(database), transactions, pollMs: 20, leaseMs: 400 });
+  const open = (database: Database, transactions: readonly AnySaga[] = [transferBy(database)]): Coordinator => {
+    const coordinator = openCoordinator({ store: new TransactionTable(database), pollMs: 20, leaseMs: 400 });
+    coordinator.work(transactions);
+    return coordinator;
+  };
 
   /** Opens a coordinator that does no background work for the duration of the test. */
   const openQuiet = async (makeSaga: (database: Database) => AnySaga, interceptor: Interceptor) => {
@@ -58,7 +61,8 @@ export function jointCases(fixture: DatabaseFixture): void {
       return result;
     });
     const [store, kind] = [new TransactionTable(database), makeSaga(database)];
-    const coordinator = openCoordinator({ store, transactions: [kind], leaseMs: 3_600_000, pollMs: 3_600_000 });
+    const coordinator = openCoordinator({ store, leaseMs: 3_600_000, pollMs: 3_600_000 });
+    coordinator.work([kind]);
     await isAtRest;
     return { coordinator, kind };
   };
@@ -121,7 +125,8 @@ export function jointCases(fixture: DatabaseFixture): void {
     await using coordinator = open(fixture.database, [kind]);
     await expect(coordinator.run(kind, `${id} `, 'a')).rejects.toMatchObject({ code: 'invalid-option', option: 'id' });
     const store = new TransactionTable(fixture.database, { table: 'nowhere' });
-    await using other = openCoordinator({ store, transactions: [kind] });
+    await using other = openCoordinator({ store });
+    other.work([kind]);
     await expect(other.run(kind, id, 'a')).rejects.toMatchObject({ code: 'missing-table' });
     expect(await moves()).toEqual([]);
   });

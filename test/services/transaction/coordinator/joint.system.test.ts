@@ -17,7 +17,8 @@ onEachServer('a saga whose store is in the same database as its steps', (here) =
     let end = (): void => {};
     const isOver = new Promise<void>((resolve) => (end = resolve));
     const kind = saga('slow', (step: Step) => step('slow', inDatabase(fence, { run: () => isOver.then(() => 5) })));
-    await using coordinator = openCoordinator({ store, transactions: [kind], leaseMs: 100 });
+    await using coordinator = openCoordinator({ store, leaseMs: 100 });
+    coordinator.work([kind]);
     const call = coordinator.run(kind, 's1');
     await expect.poll(() => coordinator.operator.list()).toMatchObject([{ id: 's1', state: 'open' }]);
     end();

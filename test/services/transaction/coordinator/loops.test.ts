@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { resetWarnings } from '../../../../src/base/core/report.ts';
 import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import { seededRandom, TimeoutError } from '../../../../src/entries/core.ts';
-import { saga, type Coordinator, type StepContext, type VersionedStep } from '../../../../src/entries/transaction.ts';
+import { saga, type Coordinator, type StepContext, type SagaStep } from '../../../../src/entries/transaction.ts';
 import {
   withSlot,
   deduplicationKeyOf,
@@ -17,7 +17,7 @@ const HOUR = 3_600_000;
 const DAY = 24 * HOUR;
 const SLOW = { pollMs: HOUR, leaseMs: 4 * HOUR, keepMs: 999 * DAY };
 
-type Run = (step: VersionedStep<number>, input: number) => unknown;
+type Run = (step: SagaStep<number>, input: number) => unknown;
 let scene: Scene;
 beforeEach(() => void (scene = new Scene()));
 beforeEach(resetWarnings);
@@ -34,7 +34,7 @@ async function start(run: Run, options: Parameters<typeof saga>[2] = {}, store =
 const advance = (ms: number) => scene.clock.run(ms).then(async () => (await scene.store.get('t'))!);
 const delay = (ms: number) => () => sleepInBackground(scene.clock, ms);
 const failTemporarily = () => Promise.reject(new Error('away'));
-const logStep = (step: VersionedStep<number>, value: unknown) => step('note', scene.logAction(String(value)));
+const logStep = (step: SagaStep<number>, value: unknown) => step('note', scene.logAction(String(value)));
 
 describe('an event that is awaited repeatedly', () => {
   const reminders: Run = async (step) => {

@@ -130,7 +130,7 @@ export class Services {
       return null;
     };
     const run = async (step: SagaStep) => void (await walk(step, program, this.runs[this.runs.push([]) - 1]!));
-    return saga('test', run, { timeoutMs, firstPauseMs: 2100, maxPauseMs: 2100, errors: [SoldOut] });
+    return saga('test', run, { timeoutMs, firstPauseMs: 2100, maxPauseMs: 2100, errors: { SoldOut } });
   }
 
   recordArrival(name: string, isInTime: boolean): void {

@@ -64,7 +64,7 @@ it.each([
   const before = saga('test', trip(never));
   await scene.open([before], { store: dyingStore(scene.store, 4, true) }).start(before, 't1');
   await scene.clock.run(3000);
-  const after = saga('test', trip(Date.now), { errors: isListed ? [SoldOut] : [] });
+  const after = saga('test', trip(Date.now), { errors: isListed ? { SoldOut } : [] });
   expect(await codeOf(scene.open([after]).result('t1'))).toBe(end);
 });
 

@@ -66,7 +66,6 @@ function open(answers: SqlResponses = {}) {
   const onProblem = ({ message }: { readonly message: string }) => void scene.problems.push(message);
   const settings = checkCoordinatorOptions({
     store,
-    transactions: [],
     clock: scene.clock,
     random: () => 0.5,
     onProblem,

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { createSagaStep, type StepCall } from '../../../../src/services/transaction/coordinator/saga-step.ts';
-import type { VersionedStep } from '../../../../src/services/transaction/coordinator/saga.ts';
+import type { SagaStep } from '../../../../src/services/transaction/coordinator/saga.ts';
 import { nextTurn } from '../../../support/next-turn.ts';
 
 const action = () => 1;
@@ -26,7 +26,7 @@ it('steps and waits reach the execution with their arguments and defaults', asyn
   ]);
 });
 
-it.each<[string, (step: VersionedStep) => Promise<unknown>]>([
+it.each<[string, (step: SagaStep) => Promise<unknown>]>([
   ['a step with a reserved name', (step) => step('~run', action)],
   ['a step with a timeout of 0', (step) => step('pay', action, { timeoutMs: 0 })],
   ['an endless sleep', (step) => step.sleep('pause', Infinity)],

@@ -21,7 +21,9 @@ export class Scene {
     const { clock, store } = this;
     const random = seededRandom(1);
     const onProblem = ({ message }: { readonly message: string }) => void this.problems.push(message);
-    return openCoordinator({ store, transactions, clock, random, onProblem, ...options });
+    const coordinator = openCoordinator({ store, clock, random, onProblem, ...options });
+    if (transactions.length > 0) coordinator.work(transactions);
+    return coordinator;
   }
 
   /** Opens a coordinator whose process crashes after `writes` store writes. */
@@ -46,6 +48,15 @@ export class Scene {
   }
 }
 
+const METHODS = 'create get claim renew update suspend woken restart overdueNames endedAmong browse count list clean';
+
+/** Copies the methods of a store into an object, so that a test can replace some. `around` makes each call. */
+export function wrapStore(store: TransactionStore, around = (call: () => unknown) => call()): TransactionStore {
+  const methods = store as unknown as Record<string, (...given: unknown[]) => unknown>;
+  const wrap = (name: string) => [name, (...given: unknown[]) => around(() => methods[name]!(...given))];
+  return Object.fromEntries(METHODS.split(' ').map(wrap)) as TransactionStore;
+}
+
 /**
  * Wraps a store to simulate a process crash: after `writes` writes, every call hangs.
  *
@@ -61,13 +72,10 @@ export function dyingStore(store: TransactionStore, writes: number, isAnswered =
     return left <= 0 && !isAnswered ? never() : result;
   };
   return {
-    create: (transaction) => countWrite(() => store.create(transaction)),
-    update: (id, token, change) => countWrite(() => store.update(id, token, change)),
-    get: (id) => (left > 0 ? store.get(id) : never()),
-    claim: (options) => (left > 0 ? store.claim(options) : never()),
-    renew: (owner, ids, leaseMs) => (left > 0 ? store.renew(owner, ids, leaseMs) : never()),
-    count: () => (left > 0 ? store.count() : never()),
-    list: (options) => (left > 0 ? store.list(options) : never()),
-    clean: (olderThanMs, limit) => (left > 0 ? store.clean(olderThanMs, limit) : never()),
+    ...wrapStore(store, (call) => (left > 0 ? call() : never())),
+    create: (...given) => countWrite(() => store.create(...given)),
+    update: (...given) => countWrite(() => store.update(...given)),
+    suspend: (...given) => countWrite(() => store.suspend(...given)),
+    restart: (...given) => countWrite(() => store.restart(...given)),
   };
 }

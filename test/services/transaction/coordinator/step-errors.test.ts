@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.ts';
-import { FinalError, saga, type SagaErrorKeys, type Step } from '../../../../src/entries/transaction.ts';
+import { FinalError, saga, type SagaOptions, type Step } from '../../../../src/entries/transaction.ts';
 import { RequestError } from '../../../../src/io/requests/request.ts';
 import {
   effectOfError,
@@ -57,12 +57,12 @@ it.each([
   { token: null },
   { _tag: 'Declined' },
   { author: 'ann' },
+  { until: new Date(5) },
   { tokenType: 'card' },
   { usage: { max_tokens: 7, authAttempts: 3 } },
 ])('the stored error keeps %j', (fields) => {
   const stored = defaultCodec.store(declined(fields));
   expect(defaultCodec.restore(stored)).toMatchObject(fields);
-  expect(defaultCodec.replayProblemOf(stored)).toBeUndefined();
 });
 
 it.each([
@@ -76,10 +76,9 @@ it.each([
   { config: { pin: 4711 } },
   { answer: [{ API_KEY: '4711' }] },
   { cause: declined({ accessToken: '4711' }) },
-])('the stored error omits %j, and is marked as partial', (fields) => {
+])('the stored error omits %j', (fields) => {
   const stored = defaultCodec.store(declined(fields));
   expect(JSON.stringify(stored)).not.toContain('4711');
-  expect(stored.isPartial).toBe(true);
 });
 
 it.each([
@@ -108,7 +107,7 @@ it.each([
   Object.assign(new Error('all'), { errors: [new TypeError('a'), new RangeError('b')] }),
 ])('%s is restored as it was thrown', (thrown) => {
   const stored = defaultCodec.store(thrown);
-  expect([defaultCodec.restore(stored), defaultCodec.replayProblemOf(stored)]).toEqual([thrown, undefined]);
+  expect(defaultCodec.restore(stored)).toEqual(thrown);
 });
 
 const cycle: Record<string, unknown> = {};
@@ -124,9 +123,9 @@ it.each([
   expect(JSON.stringify(stored).length).toBeLessThan(100_000);
 });
 
-it('`replayProblemOf` reports a stored error whose `cause` has an unknown class', () => {
+it('`replayHintOf` reports a stored error whose `cause` has an unknown class', () => {
   const stored = defaultCodec.store(declined({ cause: new (class Frozen extends Error {})() }));
-  expect(StepErrorCodec.of(saga('other', () => null)).replayProblemOf(stored)).toContain('Frozen');
+  expect(StepErrorCodec.of(saga('other', () => null)).replayHintOf(stored)).toContain('Frozen');
 });
 
 it("callers receive an error's details only if they can be serialized as JSON", () => {
@@ -135,26 +134,28 @@ it("callers receive an error's details only if they can be serialized as JSON", 
 });
 
 const errorClassNamed = (name: string) => Object.defineProperty(class extends Error {}, 'name', { value: name });
-it('an error with a `Date` is marked as partial, since older releases would read a string', () => {
-  const stored = codecFor({ FinalError }).store(Object.assign(new FinalError('no'), { at: new Date(0) }));
-  expect([stored.isPartial, codecFor({ FinalError }).replayProblemOf(stored)]).toEqual([true, undefined]);
-});
 
-const codecFor = (errors: Required<SagaErrorKeys>['errors']) => StepErrorCodec.of(saga('any', () => null, { errors }));
+const codecFor = (errors: Required<SagaOptions>['errors']) => StepErrorCodec.of(saga('any', () => null, { errors }));
 
 it.each([
-  ['keys', 'First Second Third', 'Second First Other'],
-  ['keys', 'a b c', 'b c a'],
-  ['an array', 'a b c', 'b c a'],
-  ['an array', 'First Second Third', 'a b c'],
-  ['an array', 'Same Same Third', 'Same Same Third'],
-])('errors declared with %s keep their classes when the class names change from "%s" to "%s"', (form, ...builds) => {
+  ['First Second Third', 'Second First Other'],
+  ['a b c', 'b c a'],
+])('listed errors keep their classes when the class names change from "%s" to "%s"', (...builds) => {
   const [before, after] = builds.map((names) => {
     const all = names.split(' ').map(errorClassNamed);
-    return { all, known: codecFor(form === 'keys' ? { x: all[0]!, y: all[1]! } : all.slice(0, 2)) };
+    return { all, known: codecFor({ x: all[0]!, y: all[1]! }) };
   });
   const restored = before!.all.map((Class) => after!.known.restore(before!.known.store(new Class())));
   expect(restored.map((error) => after!.all.findIndex((Class) => error instanceof Class))).toEqual([0, 1, -1]);
+});
+
+it('an error that 1.1.0 stored for an array of classes is restored by its name', () => {
+  const stored = { classes: ['Rooted', 'FinalError'], listed: { index: 1, name: 'Rooted' }, data: {} };
+  expect(codecFor({ Rooted: Masked }).restore(stored)).toBeInstanceOf(Masked);
+});
+
+it('`errors` refuses an array, which has no keys', () => {
+  expect(() => codecFor([Rooted] as never)).toThrow(expect.objectContaining({ option: 'errors' }));
 });
 
 it('a renamed error keeps its class when its base class is listed too', () => {
@@ -163,17 +164,12 @@ it('a renamed error keeps its class when its base class is listed too', () => {
   expect(codecFor({ FinalError, SoldOut: After }).restore(stored)).toBeInstanceOf(After);
 });
 
-it('errors keep their classes when the `errors` array is reordered', () => {
-  const stored = codecFor([Rooted, Masked]).store(new Rooted('no'));
-  expect(codecFor([Masked, Rooted]).restore(stored)).toBeInstanceOf(Rooted);
-});
 
 it('an error listed in `errors` keeps all its fields, whatever their names', () => {
   const fields = { options: Array(60).fill('tea'), authorizationId: 'a', hold: { cents: 5n, until: new Date(5) } };
   const codec = codecFor({ FinalError });
   const stored = codec.store(declined(fields));
   expect(codec.restore(stored)).toMatchObject(fields);
-  expect(codec.replayProblemOf(stored)).toBeUndefined();
 });
 
 it('bigints in inputs, results, events and errors survive a replay', async () => {
@@ -236,24 +232,8 @@ it('a listed error with a cyclic field keeps its other fields', () => {
   });
 });
 
-it('an error whose cause holds a bigint is marked as partial only for older releases', () => {
-  const stored = defaultCodec.store(declined({ cause: declined({ due: 4n }) }));
-  expect([stored.isPartial, defaultCodec.replayProblemOf(stored)]).toEqual([true, undefined]);
-});
 
-it('an error is not restored as an unrelated class that has taken its index in `errors`', () => {
-  const stored = codecFor([Rooted]).store(new Rooted('no'));
-  expect(codecFor([Masked]).restore(stored) instanceof Masked).toBe(false);
-});
 
-it('an error class that is added to the `errors` array after the saga was defined is restored', () => {
-  class SoldOut extends Error {}
-  const errors: (typeof SoldOut)[] = [];
-  const order = saga('order', () => null, { errors });
-  errors.push(SoldOut);
-  const stored = codecFor([SoldOut]).store(new SoldOut());
-  expect(StepErrorCodec.of(order).restore(stored)).toBeInstanceOf(SoldOut);
-});
 
 it('a saga that reuses the options of another saga keeps the keys of its error classes', () => {
   const { options } = saga('first', () => null, { errors: { declined: Rooted } });
@@ -262,15 +242,11 @@ it('a saga that reuses the options of another saga keeps the keys of its error c
 });
 
 it('an error stored before its class was listed is restored as the class whose `errors` key matches its name', () => {
-  const stored = codecFor([]).store(new (errorClassNamed('SoldOut'))());
+  const stored = codecFor({}).store(new (errorClassNamed('SoldOut'))());
   const SoldOut = errorClassNamed('a');
   expect(codecFor({ SoldOut }).restore(stored)).toBeInstanceOf(SoldOut);
 });
 
-it('an aggregate error whose inner error holds a bigint is marked as partial for older releases', () => {
-  const inner = Object.assign(new Error('no'), { due: 4n });
-  expect(defaultCodec.store(new AggregateError([inner], 'all'))).toMatchObject({ isPartial: true, isWhole: true });
-});
 
 it('a listed error keeps a message of more than 10,000 characters', () => {
   const codec = codecFor({ FinalError });

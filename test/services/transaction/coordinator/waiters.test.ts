@@ -13,7 +13,7 @@ it('an aborted waiter frees its slot, and the other waiters get the result', asy
   leaving.abort(reason);
   waiters.requireCapacity();
   waiters.settle({ id: 'a', state: 'committed', output: '{"value":7}' });
-  expect([waiters.size, waiters.next(9), getEventListeners(signal, 'abort')]).toEqual([0, [], []]);
+  expect([waiters.size, waiters.ids, getEventListeners(signal, 'abort')]).toEqual([0, [], []]);
   expect(await all).toMatchObject([{ reason }, { value: 7 }, { value: 7 }]);
 });
 
@@ -24,11 +24,6 @@ it('a waiter that is both aborted and rejected frees its slot only once', async 
   expect(waiters.size).toBe(1);
 });
 
-it('awaited transactions are polled round-robin', () => {
-  const waiters = new ResultWaiters(3);
-  for (const id of 'abc') void waiters.wait(id);
-  expect([2, 2, 2].map((count) => waiters.next(count).join(''))).toEqual(['ab', 'ca', 'bc']);
-});
 
 it('`close` rejects current and future waiters', async () => {
   const waiters = new ResultWaiters(9);

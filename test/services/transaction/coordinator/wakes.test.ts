@@ -109,7 +109,8 @@ it('a poll that ends because the store closed after the coordinator is not repor
   vi.spyOn(store, 'claim').mockImplementation(() =>
     sleep(100).then(() => Promise.reject(new ClosedError('the store'))),
   );
-  const sagas = open({ transactions: [order], onError });
+  const sagas = open({ onError });
+  sagas.work([order]);
   await clock.run(10);
   await drive(clock, sagas.close(), 100);
   expect(onError).not.toHaveBeenCalled();

@@ -26,9 +26,10 @@ afterEach(() => server.settle(close()));
 const book = (note: string, bank = 0) => banks[bank]!.branch(server.insertMarker(note));
 
 /** Starts sagas, and returns their states after some time. */
-async function run(body: (step: SagaStep, at: number) => Promise<unknown>, count = 1, ms = 200_000) {
+async function run(body: (step: SagaStep<number>, at: number) => Promise<unknown>, count = 1, ms = 200_000) {
   const transfer = saga('transfer', body);
-  const coordinator = openCoordinator({ store, clock: server.clock, transactions: [transfer], onProblem() {} });
+  const coordinator = openCoordinator({ store, clock: server.clock, onProblem() {} });
+  coordinator.work([transfer]);
   close = () => coordinator.close();
   const ids = Array.from({ length: count }, (_, at) => `t${at}`);
   await Promise.all(ids.map((id, at) => coordinator.start(transfer, id, at)));
@@ -99,7 +100,7 @@ it.each([false, true])(
 );
 
 it('transfers in opposite directions queue beyond maxOpen, and a deadlock aborts only one saga', async () => {
-  const body = async (step: SagaStep, at: number) => {
+  const body = async (step: SagaStep<number>, at: number) => {
     await step('debit', book(`debit ${at}`, at % 2));
     await step('credit', book(`credit ${at}`, 1 - (at % 2)));
   };

@@ -78,10 +78,10 @@ const transfer = saga('transfer', async (step: Step, { from, to, amount }: Trans
 });
 const coordinator = openCoordinator({
   store: new TransactionTable(database),
-  transactions: [transfer],
   leaseMs: 500,
   onProblem: () => {},
 });
+coordinator.work([transfer]);
 
 /** Retries until the transfer's outcome is known, and returns whether it committed. */
 async function runTransfer(order: Transfer): Promise<boolean> {

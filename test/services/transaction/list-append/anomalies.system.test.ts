@@ -150,7 +150,8 @@ async function runRandomWorkload(
     return done;
   });
   const { id, store } = coordinator;
-  await using running = openCoordinator({ store, transactions: [change] });
+  await using running = openCoordinator({ store });
+  running.work([change]);
   const history: ListTransaction[] = [];
   let count = 0;
   const run = async (branches: ListStep[][], isRefused = false): Promise<void> => {

@@ -28,7 +28,8 @@ onEachServer('a saga with two XA branches', (here) => {
       await step('credit', branch);
     });
     const quiet = { leaseMs: 3_600_000, pollMs: 3_600_000 };
-    await using opened = openCoordinator({ store: new TransactionTable(database), transactions: [kind], ...quiet });
+    await using opened = openCoordinator({ store: new TransactionTable(database), ...quiet });
+    opened.work([kind]);
     await isAtRest.comes;
     statements = [];
     await opened.run(kind, 't1');

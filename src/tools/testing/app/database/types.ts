@@ -1,6 +1,6 @@
 import type { Database } from '../../../../io/sql/database.ts';
 import type { AnyState } from '../../../../replication/state/define.ts';
-import type { App, RunningApp } from '../../../../services/app/app.ts';
+import type { RunningApp } from '../../../../services/app/app.ts';
 import type { TestApp, TestAppOptions, TestHost } from '../test-app.ts';
 
 /** A `PGlite` from `@electric-sql/pglite`. */
@@ -42,14 +42,8 @@ export interface DatabaseTestHost extends TestHost {
   /* eslint-enable @typescript-eslint/ban-ts-comment */
 }
 
-/** What one simulated process runs on a database. */
-export interface DatabaseTestProgram<Result = unknown> {
-  /** Starts the process's workers, consumers and servers. See `start` of `TestProgram`. */
-  start(this: void, app: App & { readonly database: Database }, host: DatabaseTestHost): Result | PromiseLike<Result>; // a method, so that `app` may also be declared as a `RunningApp`
-}
-
 /** Options of {@link openTestApp} with a database. */
-export interface DatabaseTestAppOptions<Result = unknown> extends Omit<TestAppOptions, 'state' | 'program'> {
+export interface DatabaseTestAppOptions extends Omit<TestAppOptions, 'state'> {
   /**
    * A migrated in-process database, which stays open. PGlite also needs the package `pg`. Closing the test app restores
    * the rows and sequences that it found, so add the rows of one test after opening it.
@@ -63,8 +57,6 @@ export interface DatabaseTestAppOptions<Result = unknown> extends Omit<TestAppOp
    * rolls back its open transaction. @defaultValue false
    */
   readonly sqlFaults?: boolean;
-  /** Creates the program each time a process starts. @defaultValue `main` */
-  readonly program?: (host: DatabaseTestHost) => DatabaseTestProgram<Result>;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { CodeChangeDetector } from '../../../../src/services/transaction/coordinator/code-change-detector.ts';
-import type { SagaLedger } from '../../../../src/services/transaction/coordinator/ledger.ts';
+import { systemClock } from '../../../../src/entries/core.ts';
+import type { History } from '../../../../src/services/transaction/coordinator/history.ts';
+import { Replay } from '../../../../src/services/transaction/coordinator/replay.ts';
 import type { ExecutedStep } from '../../../../src/services/transaction/coordinator/step.ts';
 
 /** The label of each stored step, and of the step that it followed. A label is a letter and a call count. */
@@ -11,11 +12,11 @@ function refusals(stored: Stored, ...chains: string[]): boolean[] {
   const recordOf = (label: string) => (label in stored ? { after: stored[label] } : undefined);
   const labelOf = (name: string, count: number) => `${name}${count}`;
   const history = { beginRecordOf: recordOf, progressOf: recordOf, labelOf };
-  const detector = new CodeChangeDetector({ history } as unknown as SagaLedger);
+  const replay = new Replay(history as unknown as History, systemClock);
   return chains.map((chain) => {
     let cause: ExecutedStep | undefined;
     for (const label of chain.split(' ')) cause = { name: label[0], label, cause } as ExecutedStep;
-    return detector.movedStep(cause!) !== undefined;
+    return replay.add(cause!, undefined) !== undefined;
   });
 }
 
@@ -34,10 +35,3 @@ it('a step that has moved in the code is accepted until the saga calls another s
   expect(refusals({ x1: 'a1' }, 'b1 x1', 'y1 y2', 'a1 x2')).toEqual([false, false, true]);
 });
 
-it('a recorded wait that the code skips is a problem only if that wait is currently blocking the saga', () => {
-  const isBlocking = (label: string, ageMs: number, isDeciding: boolean) =>
-    label === 'wait' && ageMs === 7 && isDeciding;
-  const detector = new CodeChangeDetector({ history: { isBlocking }, ageMs: 7 } as unknown as SagaLedger);
-  expect(detector.skippedWait(['pay', 'wait'], true)).toBeTypeOf('string');
-  expect(detector.skippedWait(['pay', 'wait'], false)).toBeUndefined();
-});
