@@ -15,10 +15,10 @@ it.each<[string, unknown]>([
   expect(valueOf(JSON.parse(JSON.stringify(storedValue(value))) as object)).toEqual(value);
 });
 
-it('the stored JSON omits empty path lists, and by default lists the paths of bigints but not of dates', () => {
+it('the stored JSON omits empty path lists, and lists the paths of bigints and dates', () => {
   expect(stringifyValue([1])).toBe('{"value":[1]}');
   expect(storedValue([1])).toStrictEqual({ value: [1] });
-  expect(stringifyValue([date, 1n])).toBe(`{"value":["${date.toISOString()}","1"],"bigints":[["1"]]}`);
+  expect(stringifyValue([date, 1n])).toBe(`{"value":["${date.toISOString()}","1"],"bigints":[["1"]],"dates":[["0"]]}`);
 });
 
 it('restoring a value does not change its stored form', () => {

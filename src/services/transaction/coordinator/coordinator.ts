@@ -473,10 +473,10 @@ export class Coordinator implements AsyncDisposable {
     if (this.#changedWhileRunning.delete(id) && outcome.type !== 'ended') this.#schedule.wake();
     if (outcome.type === 'waits') {
       this.#schedule.pollWhenDue(outcome.dueInMs);
-      const { problem } = outcome;
+      const { problem, cause } = outcome;
       if (problem !== null) {
         const message = `transaction ${id} needs attention: ${problem}. Retries continue`;
-        const error = needsAttentionError(message);
+        const error = needsAttentionError(message, cause);
         this.#waiters.reject(id, error);
         report.attention(id, message, error);
       }

@@ -42,8 +42,8 @@ export class TransactionAbortedError extends QuorateError {
   }
 }
 
-export function needsAttentionError(message: string): QuorateError {
-  return new QuorateError('needs-attention', message, { outcome: 'unknown' });
+export function needsAttentionError(message: string, cause?: unknown): QuorateError {
+  return new QuorateError('needs-attention', message, { outcome: 'unknown', ...(cause !== undefined && { cause }) });
 }
 
 /** The codes of errors that no longer occur once a rolling release has reached all members. */

@@ -24,7 +24,7 @@ export type RunOutcome =
   /** The transaction has finished. */
   | { readonly type: 'ended'; readonly state: 'committed' | 'aborted'; readonly output: string }
   /** The transaction is suspended until its next attempt, or until a sleep or an event wakes it. */
-  | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null }
+  | { readonly type: 'waits'; readonly dueInMs: number; readonly problem: string | null; readonly cause?: unknown }
   /** The claim was released on shutdown. */
   | { readonly type: 'left' }
   /** The claim was lost to another process. */

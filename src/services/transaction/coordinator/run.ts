@@ -239,7 +239,7 @@ export class SagaRun {
         return end.isFinal === true ? this.#release(change) : this.#suspend(change);
       }
       case 'wait':
-        return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#schedule.capAtTimeout(Infinity) });
+        return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#schedule.capAtTimeout(Infinity) }, { isWaiting: true });
       case 'stop':
         if (ledger.state === 'open' && execution.isAtPivot && execution.steps.some(isHeld))
           await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.untilIdle()); // the held branches need the pivot's result
@@ -404,13 +404,13 @@ export class SagaRun {
   /**
    * Before the claim is released, compensates failed steps, and confirms completed steps after a pivot.
    */
-  async #finishEarly(): Promise<FinishResult> {
+  async #finishEarly({ isWaiting = false } = {}): Promise<FinishResult> {
     const [ledger, { steps, isAtPivot }] = [this.#ledger, this.#execution];
     if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
     // Confirm early only if the step holds locks, or the saga is waiting for a sleep or an event.
     // Otherwise wait for the end, because a confirmation may use the result of a later step.
     const isDue = (step: ExecutedStep): boolean =>
-      needsConfirm(step) && (isLocking(kindOf(step.branch)) || this.#execution.waits.areOpen);
+      needsConfirm(step) && (isLocking(kindOf(step.branch)) || isWaiting);
     const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
     const cancel = steps.filter(needsEarlyCancel);
     if (confirm.length + cancel.length > 0) await ledger.flush(); // store their outcomes first
@@ -435,8 +435,8 @@ export class SagaRun {
   }
 
   /** Releases the claim. The transaction is due again no later than the end of a wait or the next retry. */
-  async #suspend(change: RetrySchedule): Promise<RunOutcome> {
-    const finished = await this.#finishEarly();
+  async #suspend(change: RetrySchedule, { isWaiting = false } = {}): Promise<RunOutcome> {
+    const finished = await this.#finishEarly({ isWaiting });
     if (
       this.#stopped.signal.aborted &&
       (this.#ledger.state === 'committing' || this.#execution.steps.some(needsEarlyCancel))
@@ -462,7 +462,8 @@ export class SagaRun {
       problem: problem && storableReason(problem),
       steps: [...this.#schedule.createSuspensionRecords(attempts), ...steps],
     };
-    return { type: 'waits', dueInMs: await this.#ledger.releaseClaim(stored, events), problem };
+    const dueInMs = await this.#ledger.releaseClaim(stored, events);
+    return { type: 'waits', dueInMs, problem, cause: this.#ledger.lastError };
   }
 
   async #releaseOnShutdown(attempts: number, done: readonly StepRecord[] = []): Promise<RunOutcome> {

@@ -93,11 +93,6 @@ export class Waits {
     });
   }
 
-  /** Whether the saga waits for a time, an event or a child. */
-  get areOpen(): boolean {
-    return !this.isEmpty || this.paused.parents.length > 0;
-  }
-
   /** Whether the saga has waited for an event, or has been sent one. */
   get involvesEvents(): boolean {
     return this.#hasAwaitedEvent || this.inbox.isInUse;

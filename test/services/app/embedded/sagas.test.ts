@@ -28,12 +28,12 @@ it(
     await using sagas = openCoordinator({ store, clock: cluster.clock });
     sagas.work([order]);
     await sagas.start(order, 'a', input);
-    await sagas.send('a', 'paid', 8);
+    await sagas.send('a', 'paid', 8, { id: 'p' });
     await sagas.result('a');
     await fill(store);
     expect(await store.get('a')).toMatchObject({ input: '', steps: [{ name: '~event paid' }] });
     expect(await sagas.run(order, 'a', input)).toEqual([7, 8]);
-    expect(await sagas.send('a', 'paid', 8)).toBe(true);
+    expect(await sagas.send('a', 'paid', 8, { id: 'p' })).toBe(true);
     await expect(sagas.run(order, 'a', 'y'.repeat(500))).rejects.toMatchObject({ code: 'id-reused' });
     expect(charge).toHaveBeenCalledOnce();
   }),

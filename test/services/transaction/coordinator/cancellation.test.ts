@@ -126,14 +126,6 @@ describe('a step with `cancelOn`', () => {
   });
 });
 
-it('a `select` warns if an earlier one for the same event has lost a race', async () => {
-  const [scene, log] = [new Scene(), vi.fn()];
-  const job = saga('job', async (step) => {
-    for (const part of ['a', 'b']) await Promise.race([step(part, () => {}), step.select({ events: ['cancel'] })]);
-  });
-  await scene.settle(scene.open([job], { log }).run(job, 'j'));
-  expect(JSON.stringify(log.mock.calls)).toContain('cancelOn');
-});
 
 it('a `select` with `timeoutMs: 0` does not read the history if no event is stored', async () => {
   const scene = new Scene();

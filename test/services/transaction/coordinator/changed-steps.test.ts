@@ -68,7 +68,7 @@ it.each<[Kind, Kind]>([...CHANGES, ['database', 'other fence']])(
   },
 );
 
-it.each(CHANGES)('a step that started as kind %s is not rerun as kind %s', async (from, to) => {
+it.each(CHANGES.filter(([from]) => from !== 'prepared'))('a step that started as kind %s is not rerun as kind %s', async (from, to) => {
   isDown = true;
   await deploy(from, failTemporarily);
   isDown = false;

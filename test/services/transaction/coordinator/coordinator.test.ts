@@ -141,7 +141,7 @@ it('an operator can retry a waiting transaction now, and settle it after a manua
         throw new FinalError('the account is gone');
       },
     });
-    throw new Error('no');
+    throw new FinalError('no');
   });
   const { operator } = scene.open([kind]);
   await scene.store.create({ id: 't1', name: 'transfer', input: '{}', dueInMs: 3_600_000 });

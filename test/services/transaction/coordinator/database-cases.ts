@@ -118,14 +118,14 @@ export function sagaCases(fixture: DatabaseFixture): void {
     expect([await moneyOf(from), await moneyOf(to)]).toEqual([10, 10]);
   });
 
-  it.each([
+  it.each<[string, string, string?]>([
     ['a CHECK', "UPDATE purses SET money = money - 11 WHERE owner = 'ann'"],
     ['a key', "INSERT INTO purses VALUES ('ann', 1)"],
     ['NOT NULL', "UPDATE purses SET money = NULL WHERE owner = 'ann'"],
-    ['a missing table', 'UPDATE nowhere SET money = 1'],
-    ['a missing column', 'UPDATE purses SET age = 1'],
-    ['wrong SQL', 'UPDATE SET purses'],
-  ])('aborts immediately when a statement fails because of %s', async (rule, statement) => {
+    ['a missing table', 'UPDATE nowhere SET money = 1', 'needs-attention'],
+    ['a missing column', 'UPDATE purses SET age = 1', 'needs-attention'],
+    ['wrong SQL', 'UPDATE SET purses', 'needs-attention'],
+  ])('ends its attempts when a statement fails because of %s', async (rule, statement, code = 'transaction-aborted') => {
     await fixture.database.transaction(async (query) => {
       await query('DROP TABLE IF EXISTS purses');
       await query(
@@ -134,16 +134,18 @@ export function sagaCases(fixture: DatabaseFixture): void {
       await query("INSERT INTO purses VALUES ('ann', 10)");
     });
     const call = withCoordinator((coordinator) => coordinator.run(change, `break ${rule}`, statement));
-    await expect(call).rejects.toMatchObject({ code: 'transaction-aborted', step: 'change' });
+    await expect(call).rejects.toMatchObject({ code });
+    await store.update(`break ${rule}`, 1, { state: 'aborted' });
   });
 
-  it('aborts immediately if the fence table is missing, and explains how to create it', async () => {
+  it('pauses if the fence table is missing, and explains how to create it', async () => {
     const without = new BranchFence(fixture.database, { table: 'no_fence' });
     const kind = saga('without', (step: Step) => step('debit', inDatabase(without, { run: () => null })));
     await using coordinator = openCoordinator({ store });
     coordinator.work([kind]);
-    const message = /step debit failed: .*no_fence.*createTable\(\)/s;
+    const message = /debit fails: .*no_fence.*createTable\(\)/s;
     await expect(coordinator.run(kind, 'w1')).rejects.toThrow(message);
+    await store.update('w1', 1, { state: 'aborted' });
   });
 
   it('reports an undo whose fence table is missing, and continues once the table exists', async () => {

@@ -45,9 +45,18 @@ it.each<[string, unknown]>([
   ['invalid-input', requestError('invalid-input')],
   ['UPDATE accounts: violates check constraint', wrapped(checkViolation)],
   ['UPDATE accounts: sold-out', wrapped(requestError('sold-out'))],
-  ['no database', unavailable(Object.assign(new Error('no such database'), { code: '3D000' }))],
 ])('a saga aborts when a step fails with "%s"', async (words, error) => {
   expect(await outcomeAfter(error)).toMatch(new RegExp(`was aborted: step pay failed: .*${words}$`));
+});
+
+it.each<[string, unknown]>([
+  ['a missing database', unavailable(Object.assign(new Error('no such database'), { code: '3D000' }))],
+  ['a missing column', wrapped(Object.assign(new Error('no such column'), { errno: 1054, sqlState: '42S22' }))],
+  ['a syntax error', Object.assign(new Error('syntax error'), { code: '42601' })],
+  ["SQLite's syntax error", Object.assign(new Error('syntax error'), { code: 'ERR_SQLITE_ERROR', errcode: 1 })],
+  ['an invalid option', new QuorateError('invalid-option', 'no')],
+])('a saga pauses when a step fails with %s', async (_, error) => {
+  expect(await outcomeAfter(error)).toMatch(/needs attention: pay fails: /);
 });
 
 it('a coordinator refuses a step with a misspelled `undo` option before it runs', async () => {
@@ -186,7 +195,7 @@ it('after close, the next coordinator runs the remaining undos and repeats none'
       await step(name, () => 1, {
         undo: () => sleepInBackground(scene.clock, 500).then(scene.logAction(`undo ${name}`)),
       });
-    throw new Error('no');
+    throw new FinalError('no');
   });
   const first = scene.open([kind]);
   await first.start(kind, 't1');
@@ -203,7 +212,7 @@ it('an aborting saga retries `recall` until it learns whether a step needs undoi
   const branch = { run: never, recall, cancel: scene.logAction('cancel') };
   const kind = saga('test', (step: Step) => step('pay', branch));
   await scene.store.create({ id: 't1', name: 'test', input: '{}', state: 'aborting', dueInMs: 0 });
-  const update = vi.spyOn(scene.store, 'update');
+  const update = vi.spyOn(scene.store, 'suspend');
   await using coordinator = scene.open([kind]);
   while (update.mock.calls.length === 0) await scene.clock.run(10);
   expect([recall.mock.calls.length, scene.log]).toEqual([3, []]);
@@ -297,7 +306,7 @@ it('a saga needs attention at once if one undo fails permanently and another fai
   const kind = saga('test', async (step: Step) => {
     await step('a', () => 1, { undo: () => Promise.reject(new Error('away')) });
     await step('b', () => 1, { undo: () => Promise.reject(new FinalError('no')) });
-    throw new Error('abort');
+    throw new FinalError('abort');
   });
   await using coordinator = scene.open([kind]);
   await expect(scene.settle(coordinator.run(kind, 't1', undefined))).rejects.toMatchObject({ code: 'needs-attention' });

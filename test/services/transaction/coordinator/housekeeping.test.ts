@@ -6,29 +6,22 @@ import { Registrations } from '../../../../src/services/transaction/coordinator/
 
 const OPENED_AT = 50_000;
 
-function setup({ hasTransactionsOption = true, isWorker = true, methods = {} } = {}) {
-  const store = { clean: vi.fn(async () => 0), overdueNames: vi.fn(async () => ['refund']), ...methods };
+function setup({ isWorker = true } = {}) {
+  const store = { clean: vi.fn(async () => 0), overdueNames: vi.fn(async () => ['refund']) };
   const [report, clock, sagas] = [{ missing: vi.fn() }, { now: () => OPENED_AT }, new Registrations()];
   if (isWorker) sagas.add([{ definition: { name: 'order', options: {} } as AnySaga }]);
-  const settings = { store, report, clock, keepMs: 9000, leaseMs: 300, hasTransactionsOption };
+  const settings = { store, report, clock, keepMs: 9000, leaseMs: 300 };
   const housekeeping = new Housekeeping(settings as unknown as CoordinatorSettings, sagas);
   /** Polls at a time since opening, and returns the missing sagas. */
   const poll = (ms: number) => housekeeping.runIfDue(OPENED_AT + ms).then(() => housekeeping.missingSagas);
   return { store, report, poll };
 }
 
-it.each([
-  [true, false, [[9000, 1000]]],
-  [false, true, [[9000, 1000]]],
-  [false, false, []],
-])(
-  'old transactions are deleted only with the `transactions` option (%s) or a worker (%s)',
-  async (hasTransactionsOption, isWorker, calls) => {
-    const { store, poll } = setup({ hasTransactionsOption, isWorker });
-    await poll(0);
-    expect(store.clean.mock.calls).toEqual(calls);
-  },
-);
+it.each([true, false])('old transactions are deleted only by a worker (%s)', async (isWorker) => {
+  const { store, poll } = setup({ isWorker });
+  await poll(0);
+  expect(store.clean.mock.calls).toEqual(isWorker ? [[9000, 1000]] : []);
+});
 
 it('old transactions are deleted at each poll while batches are full, and then once a minute', async () => {
   const { store, poll } = setup();
@@ -47,8 +40,8 @@ it('a failed deletion is not repeated at the next poll', async () => {
   expect(store.clean).toHaveBeenCalledOnce();
 });
 
-it('without the `transactions` option, no saga counts as missing in the first minute', async () => {
-  const { poll } = setup({ hasTransactionsOption: false });
+it('no saga counts as missing in the first minute', async () => {
+  const { poll } = setup();
   expect([await poll(0), await poll(60_000)]).toEqual([[], ['refund']]);
 });
 
@@ -58,14 +51,10 @@ it('a missing saga or version is reported once each time that it becomes overdue
   const reports: number[] = [];
   for (const [minute, overdue] of [names, names, ['refund'], names].entries()) {
     store.overdueNames.mockResolvedValue(overdue);
-    await poll(minute * 60_000);
+    await poll((minute + 1) * 60_000);
     reports.push(report.missing.mock.calls.length);
   }
   expect(reports).toEqual([2, 2, 2, 3]);
   expect(store.overdueNames).toHaveBeenLastCalledWith(300);
 });
 
-it('on a store without `overdueNames`, a saga is missing if it is overdue by more than a lease', async () => {
-  const count = async () => [300, 301].map((overdueMs) => ({ name: `${overdueMs}`, overdueMs }));
-  expect(await setup({ methods: { overdueNames: undefined, count } }).poll(0)).toEqual(['301']);
-});

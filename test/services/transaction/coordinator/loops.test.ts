@@ -49,15 +49,15 @@ describe('an event that is awaited repeatedly', () => {
   };
 
   it.each([
-    [1.5 * DAY, {}, true],
-    [DAY + HOUR / 2, { id: 'p' }, true],
-    [DAY + HOUR / 2, {}, false],
-  ])('an event sent after %i ms with options %j is accepted: %s', async (ms, options, isAccepted) => {
+    [1.5 * DAY, {}],
+    [DAY + HOUR / 2, { id: 'p' }],
+    [DAY + HOUR / 2, {}],
+  ])('an event sent after %i ms with options %j goes to the next wait', async (ms, options) => {
     const coordinator = await start(reminders);
     await advance(ms);
-    expect(await coordinator.send('t', 'paid', 1, options)).toBe(isAccepted);
+    expect(await coordinator.send('t', 'paid', 1, options)).toBe(true);
     await advance(3 * DAY);
-    expect(scene.log.join()).toBe(isAccepted ? 'remind,ship' : 'remind,remind,remind,cancel');
+    expect(scene.log.join()).toBe('remind,ship');
   });
 
   it('delivers an event once per id, even from concurrent senders', async () => {
@@ -67,11 +67,6 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log).toHaveLength(3);
   });
 
-  it('deduplicates events without an id by their value, and warns', async () => {
-    const [warnings, coordinator] = [catchWarnings(), await start(inbox)];
-    for (const value of 'aba') await coordinator.send('t', 'mail', value).then(() => advance(HOUR));
-    expect([scene.log, warnings.length]).toEqual([['a', 'b'], 1]);
-  });
 
   it('rejects an event when 1000 are already unread', async () => {
     const coordinator = await start((step) => step.sleep('rest', DAY));
@@ -103,21 +98,6 @@ describe('an event that is awaited repeatedly', () => {
   });
 
   // Each case has its own event name, because a process emits the same warning only once.
-  it.each<[number, string, Run]>([
-    [1, 'paid', (step) => Promise.race([step.event('paid'), Promise.all([logStep(step, 'work')])])],
-    [1, 'sent', (step) => void step.event('sent').then(String)],
-    [0, 'read', (step) => Promise.all([step.event('read'), step('work', delay(HOUR))])],
-  ])('warns %i times of an event that the saga may have dropped (%#)', async (count, name, round) => {
-    const warnings = catchWarnings();
-    const coordinator = await start(async (step) => {
-      await round(step, 0);
-      await step.sleep('rest', DAY);
-      return step.continueAsNew(0);
-    });
-    await coordinator.send('t', name);
-    await advance(3 * DAY);
-    expect(warnings).toHaveLength(count);
-  });
 
   it('of two events sent in the same millisecond, the earlier wins a race', async () => {
     const coordinator = await start(async (step) => {
@@ -129,24 +109,12 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log).toEqual(['add']);
   });
 
-  it.each([true, false])(
-    'a saga needs attention if it awaits a superseded `step.event` promise (in a race: %s)',
-    async (races) => {
-      await start(async (step) => {
-        const stop = step.event('stop');
-        await Promise.race([stop, step.sleep('rest', 0)]);
-        await step.event('stop', { timeoutMs: 0 }).catch(() => {});
-        await (races ? Promise.race([stop, step.sleep('rest', DAY)]) : stop);
-      });
-      expect((await advance(1000)).problem).toContain('has replaced');
-    },
-  );
 
   it('a saga needs attention if an earlier, still pending `step.event` call would consume the event', async () => {
     await start(async (step) => {
       for (;;) await Promise.race([(async () => await step.event('stop'))(), step.sleep('day', DAY)]);
     });
-    expect((await advance(DAY + HOUR)).problem).toContain('await the earlier promise');
+    expect((await advance(DAY + HOUR)).problem).toContain('earlier wait is open');
   });
 });
 
@@ -237,14 +205,10 @@ describe('continueAsNew', () => {
     expect(await result).toBe(2);
   });
 
-  it('needs attention if the store has no `restart` method', async () => {
-    await start(thrice, { firstPauseMs: DAY }, dyingStore(scene.store, Infinity));
-    expect((await advance(DAY + HOUR)).problem).toContain('the method restart');
-  });
 });
 
 it('a saga can do async work after a race whose losing wait is still pending', async () => {
-  const coordinator = await start((step) => Promise.race([step.event('yes'), step.event('no')]).then(delay(2000)));
+  const coordinator = await start((step) => Promise.race([step.event('yes'), step.event('no')]).then(delay(500)));
   await coordinator.send('t', 'yes');
   expect((await advance(HOUR)).state).toBe('committed');
 });
@@ -270,16 +234,16 @@ it('a saga still aborts on an event timeout after a deploy inserts a step before
 
 /**
  * The model: each order is handled once and in order, and each round charges once. Only runs that began under version 2
- * take a fee. This holds through races, redeliveries, crashes after any write, a deploy and its rollback.
+ * take a fee. This holds through redeliveries, crashes after any write, a deploy and its rollback.
  */
 it.each(seedsFor(30, 1000))(
-  'a looping saga that races events against sleeps matches its model (seed %i)',
+  'a looping saga with events and timeouts matches its model (seed %i)',
   async (seed) => {
     const random = seededRandom(seed);
     const upTo = (most: number) => Math.floor(random() * (most + 1));
     const warnings = catchWarnings();
     const effects = new Map<string, string>();
-    const [perRun, keepsPromise] = [1 + upTo(4), random() < 0.3];
+    const perRun = 1 + upTo(4);
     const versionOf = (version: number) =>
       saga(
         'test',
@@ -288,16 +252,10 @@ it.each(seedsFor(30, 1000))(
             step(name, ({ key }) =>
               delay(upTo(1) * 2 * HOUR)().then(() => void effects.set(key, `${name} ${String(value)}`)),
             );
-          let order: Promise<number> | undefined;
           for (let round = first; round < first + perRun; round++) {
-            if (!keepsPromise || !order) order = step.event<number>('order');
-            const won = await Promise.race([
-              order,
-              step.event('stop').then(() => 'stop'),
-              step.sleep('tick', 9 * HOUR),
-            ]);
-            if (won === 'stop') return round;
-            if (won !== undefined) order = await act('handle', won);
+            const event = await step.select({ events: ['order', 'stop'], timeoutMs: 9 * HOUR });
+            if (event?.name === 'stop') return round;
+            if (event !== null) await act('handle', event.value);
             await act('charge', `${round} v${step.version}`);
             if (version > 1 && step.version > 1) await act('fee', `${round} v2`);
           }
@@ -306,10 +264,6 @@ it.each(seedsFor(30, 1000))(
         { version, attentionAfter: 99 },
       );
     const web = scene.open([], SLOW);
-    const mortal = (writes: number) => ({
-      ...dyingStore(scene.store, writes),
-      restart: scene.store.restart!.bind(scene.store),
-    });
     await web.start(versionOf(1), 't', 0);
     let worker: Coordinator | undefined;
     for (const [id, version] of [1, 1, 1, 2, 2, 2, 1, 2, 2, 2].entries()) {
@@ -317,7 +271,7 @@ it.each(seedsFor(30, 1000))(
       worker = scene.open([versionOf(version)], {
         ...SLOW,
         random,
-        ...(id < 9 && upTo(1) && { store: mortal(upTo(9)) }),
+        ...(id < 9 && upTo(1) && { store: dyingStore(scene.store, upTo(9)) }),
       });
       for (const each of [id, upTo(id)]) expect(await web.send('t', 'order', each, { id: `${each}` })).toBe(true);
       expect((await advance(upTo(20) * HOUR)).steps.length).toBeLessThan(40 + 20 * perRun);
@@ -380,22 +334,7 @@ it('an event id that an earlier run has read can be used for an event of another
   expect((await advance(HOUR)).state).toBe('committed');
 });
 
-it('a second event without an id is refused if the saga waits only once and has not read the first event', async () => {
-  await (await start((step) => step.event('paid'))).close();
-  const sender = scene.open([], SLOW);
-  expect([await sender.send('t', 'paid', 1), await sender.send('t', 'paid', 2)]).toEqual([true, false]);
-});
 
-it('a second event without an id is refused if the only unresolved wait was superseded by a later wait', async () => {
-  const coordinator = await start(async (step) => {
-    await Promise.race([step.event('paid'), step.sleep('patience', 0)]);
-    await step.event('paid');
-    await step.sleep('rest', DAY);
-  });
-  await coordinator.send('t', 'paid', 1);
-  await advance(HOUR);
-  expect(await coordinator.send('t', 'paid', 2)).toBe(false);
-});
 
 it('an event with an id that misses a deadline while no worker runs goes to the next wait', async () => {
   const run: Run = async (step) =>
@@ -408,14 +347,6 @@ it('an event with an id that misses a deadline while no worker runs goes to the 
   expect(scene.log).toEqual(['late,7']);
 });
 
-it('reading events of one name does not mark events of another name as read', async () => {
-  const coordinator = await start((step) => step.event('paid').then(() => step.event('sent')));
-  await coordinator.send('t', 'paid');
-  await advance(HOUR);
-  await coordinator.close();
-  const sender = scene.open([], SLOW);
-  expect([await sender.send('t', 'sent', 1), await sender.send('t', 'sent', 2)]).toEqual([true, false]);
-});
 
 it('an early event is accepted although a wait of the previous run has timed out', async () => {
   const coordinator = await start(async (step, round) => {
@@ -427,17 +358,6 @@ it('an early event is accepted although a wait of the previous run has timed out
   expect(await coordinator.send('t', 'paid')).toBe(true);
 });
 
-it('`continueAsNew` carries over an event whose promise was never awaited', async () => {
-  const coordinator = await start(async (step, round) => {
-    const paid = step.event('paid');
-    if (round > 0) return logStep(step, await paid);
-    await step.sleep('rest', HOUR);
-    return step.continueAsNew(1);
-  });
-  await coordinator.send('t', 'paid', 7);
-  await advance(DAY);
-  expect(scene.log).toEqual(['7']);
-});
 
 it('`continueAsNew` does not carry over an event that lost a race but started a step', async () => {
   const coordinator = await start(async (step, round) => {

@@ -120,7 +120,7 @@ it('a coordinator deletes a backlog of old transactions within a minute, in batc
     await store.create({ id: `t${i}`, name: 'test', input: '{}', dueInMs: 0 });
     await store.update(`t${i}`, 1, { state: 'committed', output: '{}' });
   }
-  const coordinator = scene.open([], { keepMs: 0 });
+  const coordinator = scene.open([saga('test', () => {})], { keepMs: 0 });
   await scene.clock.run(60_000);
   const deleted = clean.mock.settledResults.map(({ value }) => value as number);
   expect([deleted.reduce((sum, count) => sum + count, 0), Math.max(...deleted)]).toEqual([5000, 1000]);

@@ -32,7 +32,8 @@ describe('a new release whose saga function throws', () => {
   it.each([
     [1, 'before', new Error('bug')],
     [2, 'before', new TypeError('bug')],
-    [2, 'after', new TypeError('bug')],
+    [1, 'before', new FinalError('too early')],
+    [1, 'after', new TypeError('bug')],
   ])(
     'pauses an open saga until the release is rolled back (version %i, throws %s the sleep)',
     async (version, where, error) => {
@@ -43,9 +44,9 @@ describe('a new release whose saga function throws', () => {
     },
   );
 
-  it('aborts an open saga if it throws a business error after the replay', async () => {
+  it('aborts an open saga if it throws a refusal after the replay', async () => {
     await deploy(release(1), 1);
-    expect(await deploy(release(2, 'after', new Error('declined')), 3)).toBe('aborted');
+    expect(await deploy(release(2, 'after', new FinalError('declined')), 3)).toBe('aborted');
   });
 });
 

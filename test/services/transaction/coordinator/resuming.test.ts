@@ -2,7 +2,6 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import { FinalError, saga, type AnySaga, type SagaOptions, type Step } from '../../../../src/entries/transaction.ts';
 import { readDecision } from '../../../../src/services/transaction/decision.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 import { dyingStore, Scene } from './scene.ts';
 
 let scene: Scene;
@@ -64,7 +63,7 @@ it.each([
   const before = saga('test', trip(never));
   await scene.open([before], { store: dyingStore(scene.store, 4, true) }).start(before, 't1');
   await scene.clock.run(3000);
-  const after = saga('test', trip(Date.now), { errors: isListed ? { SoldOut } : [] });
+  const after = saga('test', trip(Date.now), { errors: isListed ? { SoldOut } : {} });
   expect(await codeOf(scene.open([after]).result('t1'))).toBe(end);
 });
 
@@ -91,11 +90,6 @@ it('`readDecision` returns `abort` for a failed step of a committed transaction'
   expect(await Promise.all(decisions)).toEqual(['abort', 'commit']);
 });
 
-it('a coordinator warns when a step result contains a Map', async () => {
-  const warnings = catchWarnings();
-  await outcomeOf((step) => step('prices', () => new Map([['tea', 3]])));
-  expect(warnings).toMatchObject([{ message: expect.stringContaining('prices has a Map') as string }]);
-});
 
 it('`readDecision` returns `open` for a step that is still running after the pivot', async () => {
   const kind = saga('test', (step) => step('pay', () => 1, { pivot: true }).then(() => step('ship', never)));

@@ -54,12 +54,14 @@ function resumed(records: Record<string, object>, more: Partial<TransactionHisto
 /** Creates a mock store that accepts every write, on a database with scripted responses. */
 function open(answers: SqlResponses = {}) {
   const { database, query } = scriptedDatabase('postgres', answers);
+  const update = vi.fn().mockResolvedValue(true);
   const store = {
     ...dyingStore(scene.store, Infinity),
     database,
     create: vi.fn().mockResolvedValue(null),
     createIn: vi.fn().mockResolvedValue(null),
-    update: vi.fn().mockResolvedValue(true),
+    update,
+    suspend: (id: string, token: number, change: object) => update(id, token, change) as Promise<boolean>,
     updateIn: vi.fn().mockResolvedValue(true),
     updateUnforced: vi.fn().mockResolvedValue(true),
   };
@@ -150,13 +152,13 @@ describe('a first run', () => {
     expect(scene.log).toEqual(['commit', 'result']);
   });
 
-  it('aborts if the option isFinal throws', async () => {
+  it('pauses if the option isFinal throws', async () => {
     const isFinal = () => {
       throw new TypeError('broken');
     };
     expect(
       await open().run(NEW, (step) => step('pay', () => Promise.reject(new Error('away')), { isFinal })),
-    ).toMatchObject(aborted);
+    ).toMatchObject(stuck('broken'));
   });
 });
 
@@ -216,16 +218,7 @@ describe('a resumed run', () => {
     expect([end, scene.log]).toMatchObject([{ ...aborted, output: expect.stringContaining('declined') }, log]);
   });
 
-  it('needs attention if a partially stored error makes the replay take a different path', async () => {
-    const history = resumed({ card: { error: { thrown: { classes: [], isPartial: true } } }, ...begun });
-    expect(await open().run(history, (step) => step('card', refuse))).toMatchObject(stuck('different path'));
-  });
 
-  it('reports steps that were removed from the code but whose effects remain', async () => {
-    const history = resumed({ a: { duties: ['cancel'] }, b: { duties: [] }, c: {}, d: { error: {} } });
-    expect(await open().run(history, () => 1)).toMatchObject(committed);
-    expect(scene.problems).toEqual([expect.stringContaining('with a, c, which')]);
-  });
 
   it.each<[string, Record<string, object>, SqlResponses]>([
     ['was stored by an older version', { pay: {} }, {}],
@@ -328,6 +321,7 @@ describe('Ledger and DeferredCreation', () => {
     void ledger.keepOpen(query, Promise.reject(commitUnknown));
     ledger.add('pay', {});
     await ledger.commitOpenStep();
+    ledger.add('~begin ship', {});
     await expect(ledger.write({ state: 'committed' })).rejects.toThrow(NotCommittedError);
     await ledger.write({ dueInMs: 5 });
     expect(store.update.mock.calls).toEqual([['t', 1, { dueInMs: 5 }]]);

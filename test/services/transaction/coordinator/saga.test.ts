@@ -1,4 +1,4 @@
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { RequestError } from '../../../../src/entries/host.ts';
@@ -66,10 +66,10 @@ it('a saga undoes steps in reverse order when a step fails permanently', async (
   expect(await scene.store.get('t1')).toMatchObject({ state: 'aborted' });
 });
 
-it('all steps are undone when the saga function itself throws', async () => {
+it('all steps are undone when the saga function throws a `FinalError`', async () => {
   const failing = run(async (step) => {
     await step('debit', scene.logAction('debit'), { undo: scene.logAction('undo debit') });
-    throw new Error('not on Sundays');
+    throw new FinalError('not on Sundays');
   });
   await expect(failing).rejects.toMatchObject({ message: 'transaction t1 was aborted: not on Sundays', step: null });
   expect(scene.log).toEqual(['debit', 'undo debit']);
@@ -266,17 +266,12 @@ it("a saga's timeout message includes the failing step's error", async () => {
 
 it('`step` returns its result after a JSON round trip, as a replay would', async () => {
   const result = await run(async (step) => step('date', () => ({ at: new Date(0), none: undefined })));
-  expect(result).toEqual({ at: '1970-01-01T00:00:00.000Z' });
+  expect(result).toEqual({ at: new Date(0) });
 });
 
 const cycle: unknown[] = [];
 cycle.push(cycle);
 
-it('a saga undoes a step whose result cannot be stored', async () => {
-  const failing = run((step) => step('count', () => cycle, { undo: scene.logAction('undo count') }));
-  await expect(failing).rejects.toThrow(/the result of count cannot be stored.*return plain data/s);
-  expect(scene.log).toEqual(['undo count']);
-});
 
 it.each(['', '~debit', 'debit ', 'x'.repeat(101)])('a saga refuses the name %j for a step', async (name) => {
   await expect(run((step) => step(name, () => null))).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
@@ -300,20 +295,18 @@ it('a step that fails before it is awaited causes no unhandled rejection', async
   await scene.settle(coordinator.close());
 });
 
-it.each([
-  ['a value that is too large to store', 'x'.repeat(1_000_000)],
-  ['a circular value', cycle],
-])('a saga aborts when a step or the saga function returns %s', async (_, value) => {
-  const undo = scene.logAction('undo');
-  await expect(run((step) => step('first', () => value, { undo }))).rejects.toThrow('cannot be stored');
-  const returning = saga('returning', async (step: Step) => {
-    await step('first', () => null, { undo });
-    return value;
+describe.each([
+  ['a value that is too large', 'x'.repeat(1_000_000), 'too-large'],
+  ['a circular value', cycle, 'not-encodable'],
+  ['a `Map`', { prices: new Map([['tea', 3]]) }, 'not-encodable'],
+  ['`NaN`', [NaN], 'not-encodable'],
+])('%s', (_, value, code) => {
+  it.each<[string, (step: Step) => unknown]>([
+    ['a step', (step) => step('first', () => value)],
+    ['the function', () => value],
+  ])('pauses a saga if %s returns it', async (_, body) => {
+    await expect(run(body)).rejects.toMatchObject({ code: 'needs-attention', cause: { code } });
   });
-  const coordinator = scene.open([returning]);
-  await expect(scene.settle(coordinator.run(returning, 't2', null))).rejects.toThrow('cannot be stored');
-  expect(scene.log).toEqual(['undo', 'undo']);
-  await scene.settle(coordinator.close());
 });
 
 it('the default `firstPauseMs` and `maxPauseMs` adapt when only the other option is set', () => {

@@ -109,7 +109,7 @@ describe('select', () => {
     'rejects %j',
     async (options) => {
       const web = await started(saga('s', (step) => step.select(options)));
-      await expect(web.result('t')).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
+      expect((await web.operator.get('t'))!.problem).toContain('must be');
     },
   );
 });
@@ -126,12 +126,12 @@ describe('unread events', () => {
     expect(scene.problems).toEqual([expect.stringContaining('click-3')]);
   });
 
-  it('cause only a warning in a saga without select', async () => {
-    const [slow, log] = [saga('s', (step) => step('work', () => sleep(5000))), vi.fn()];
-    await scene.open([slow], { log }).start(slow, 't');
+  it('are reported in a saga without select', async () => {
+    const slow = saga('s', (step) => step('work', () => sleep(5000)));
+    await scene.open([slow]).start(slow, 't');
     await scene.open([]).send('t', 'paid');
     await scene.clock.run(MINUTE);
-    expect([log.mock.calls.length, scene.problems]).toEqual([1, []]);
+    expect(scene.problems).toEqual([expect.stringContaining('unread events: paid')]);
   });
 });
 
@@ -149,7 +149,8 @@ describe('closeInbox', () => {
     await scene.clock.run(5000);
     const answers = [web.send('t', 'a', 1, { id: '1' }), web.send('t', 'a', 2, { id: '2' }), web.send('t', 'b')];
     expect(await Promise.all(answers)).toEqual([true, false, false]);
-    await expect(scene.settle(web.result('t'))).rejects.toMatchObject({ cause: { code: 'closed' } });
+    await scene.clock.run(MINUTE);
+    expect(scene.problems[0]).toContain('is closed');
   });
 
   it.each(Array.from({ length: 20 }, (_, seed) => seed))(
@@ -199,15 +200,18 @@ describe('send', () => {
     expect(get.mock.calls.length).toBeLessThan(20);
   });
 
-  it('deduplicates consecutive events of the same name that have no id or value', async () => {
-    const web = await started(
-      saga('s', async (step) => {
-        for (;;) await step('note', scene.logAction((await step.select({ events: ['pause', 'resume'] })).name));
-      }),
-    );
-    for (const name of ['pause', 'pause', 'resume', 'pause', 'pause', 'resume']) await web.send('t', name);
-    await scene.clock.run(5000);
-    expect(scene.log).toEqual(['pause', 'resume', 'pause', 'resume']);
+  it.each([undefined, 10, new Date(0)])('refuses a second event with the value %s and no id', async (value) => {
+    const web = await started(saga('s', (step) => step.sleep('rest', MINUTE)));
+    expect(await web.send('t', 'top-up', value)).toBe(true);
+    await expect(web.send('t', 'top-up', value)).rejects.toMatchObject({ code: 'id-reused', outcome: 'failed' });
+    await scene.clock.run(2 * MINUTE);
+    await expect(web.send('t', 'top-up', value)).rejects.toMatchObject({ code: 'id-reused' });
+  });
+
+  it('accepts only one of two equal events without an id that two processes send at once', async () => {
+    await started(saga('s', (step) => step.sleep('rest', MINUTE)));
+    const sends = [2, 3].map((seed) => scene.open([], { random: seededRandom(seed) }).send('t', 'top-up', 10));
+    expect(await Promise.allSettled(sends)).toMatchObject([{ value: true }, { reason: { code: 'id-reused' } }]);
   });
 
   it('delivers an event once to a function whose await was transpiled to then', async () => {
@@ -253,7 +257,7 @@ describe('an event that a sender of 0.4.0 stores after closeInbox', () => {
 describe('the inbox', () => {
   it('stores concurrent events once each and in order, whatever their size', async () => {
     const web = await started(cart);
-    const sends = ['a', 'b'.repeat(600_000), 'cc', 'cc', 'ddd'].map((item) => web.send('t', 'add', item));
+    const sends = ['a', 'b'.repeat(600_000), 'cc', 'cc', 'ddd'].map((item) => web.send('t', 'add', item, { id: item[0] }));
     await scene.settle(Promise.all([...sends, web.send('t', 'checkout', null, { id: 'end' })]), MINUTE);
     const items = (await scene.settle(web.result('t'))) as string[];
     expect(items.map(({ length }) => length)).toEqual([1, 600_000, 2, 3]);

@@ -75,8 +75,8 @@ describe('an open saga of 0.1.0, which recorded `inDatabase` steps only in their
     },
   );
 
-  it.each(['db1', 'tcc', 'call'])('reports the removed step %s when it commits', async (name) => {
-    expect(await resume(`${name}-db2`, 'db2 pass')).toBe('db2 pass');
-    expect(scene.problems).toEqual([expect.stringContaining(`committed with ${name},`)]);
+  it.each(['tcc', 'call'])('pauses if its function no longer calls the step %s', async (name) => {
+    expect(await resume(`${name}-db2`, 'db2 pass')).toBe('needs-attention');
+    expect(scene.problems).toEqual([expect.stringContaining(`no longer calls ${name};`)]);
   });
 });

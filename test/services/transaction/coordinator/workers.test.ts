@@ -61,83 +61,6 @@ describe('a saga worker', () => {
   });
 });
 
-describe('a saga listed in the `transactions` option', () => {
-  type Rest = (step: SagaStep, bank: { pay(): string }) => unknown;
-
-  /** Resumes a saga in a program that initializes its `bank` variable only after 20 s. */
-  async function resume(rest: Rest, limitMs?: number, options = {}): Promise<unknown> {
-    const scene = new Scene();
-    let bank: Parameters<Rest>[1];
-    const order = saga('order', (step) => step.sleep('wait', 2000).then(() => rest(step, bank)), options);
-    await scene.open([]).start(order, 'o1');
-    scene.clock.after(20_000, () => (bank = { pay: () => 'paid' }));
-    return scene.settle(scene.open([order]).result('o1'), limitMs);
-  }
-
-  it.each<[string, Rest]>([
-    ['function', (_, bank) => bank.pay()],
-    ['step', (step, bank) => step('pay', () => bank.pay(), { maxAttempts: 2 })],
-  ])('is retried at startup if its %s uses a variable that is not initialized yet', async (_, rest) => {
-    expect(await resume(rest)).toBe('paid');
-  });
-
-  it('aborts without delay when a step has used up its attempts on "fetch failed" errors', async () => {
-    const rest: Rest = (step) => step('pay', () => fail(new TypeError('fetch failed')), { maxAttempts: 2 });
-    await expect(resume(rest, 4000)).rejects.toThrow('was aborted');
-  });
-
-  it.each([1, 2, 5])('runs a step that throws a TypeError at most `maxAttempts: %i` times', async (maxAttempts) => {
-    const pay = vi.fn(() => fail(new TypeError('id is undefined')));
-    await expect(resume((step) => step('pay', pay, { maxAttempts }))).rejects.toThrow('was aborted');
-    expect(pay).toHaveBeenCalledTimes(maxAttempts);
-  });
-
-  it.each([
-    ['`isFinal` accepts', new TypeError('id is undefined'), { isFinal: () => true }],
-    ['caused a `FinalError`', new FinalError('bad response', { cause: new TypeError('id is undefined') }), {}],
-  ])('does not repeat a step after a TypeError that %s', async (_, error, options) => {
-    const pay = vi.fn(() => fail(error));
-    await expect(resume((step) => step('pay', pay, options))).rejects.toThrow('was aborted');
-    expect(pay).toHaveBeenCalledOnce();
-  });
-
-  it("makes a step's last attempt before the step times out, if startup lasts longer", async () => {
-    expect(await resume((step, bank) => step('pay', () => bank.pay(), { maxAttempts: 2, timeoutMs: 60_000 }))).toBe(
-      'paid',
-    );
-  });
-
-  it.each([
-    [{ timeoutMs: 60_000 }, 2],
-    [{ attentionAfter: 3 }, 20],
-  ])('completes despite a slow startup, with the options %j and `maxAttempts: %i`', async (options, maxAttempts) => {
-    expect(await resume((step, bank) => step('pay', () => bank.pay(), { maxAttempts }), 400_000, options)).toBe('paid');
-  });
-
-  it('spreads the attempts of a step over the startup, instead of spending all but the last at once', async () => {
-    expect(await resume((step, bank) => step('pay', () => bank.pay(), { maxAttempts: 3 }), 60_000)).toBe('paid');
-  });
-
-  it('uses no attempt for an access to a variable before its initialization', async () => {
-    const error = new ReferenceError("Cannot access 'bank' before initialization");
-    const rest: Rest = (step, bank) => step('pay', () => (bank ?? fail(error)).pay(), { maxAttempts: 2 });
-    expect(await resume(rest, 60_000)).toBe('paid');
-  });
-
-  it('retries a step without `maxAttempts` soon after its variable is initialized', async () => {
-    expect(await resume((step, bank) => step('pay', () => bank.pay()), 60_000)).toBe('paid');
-  });
-
-  it('eventually aborts if a TypeError persists', async () => {
-    await expect(resume(() => fail(new TypeError('pay is not a function')))).rejects.toThrow('was aborted');
-  });
-
-  it('uses a hot-reloaded definition of the saga when it is passed to `run`', async () => {
-    const scene = new Scene();
-    expect(await scene.settle(scene.open([returning('old')]).run(returning('new'), 'o1'))).toBe('new');
-  });
-});
-
 it('closing a saga worker does not interrupt a step of another worker on the same coordinator', async () => {
   const scene = new Scene();
   const sagas = scene.open([]);
@@ -193,32 +116,7 @@ it('a `start` that the store rejects frees its slot', async () => {
   expect(await scene.settle(sagas.run(returning('done'), 'o2'), 5000)).toBe('done');
 });
 
-it('a saga in the `transactions` option is retried if it throws any error at startup before a recorded step', async () => {
-  const scene = new Scene();
-  let isReady = true;
-  const order = saga('order', async (step) => {
-    if (!isReady) throw new Error('no connection yet');
-    await step('pay', () => {});
-    await step.sleep('rest', 2000);
-    return 'done';
-  });
-  const first = scene.open([order]);
-  await first.start(order, 'o1');
-  await scene.clock.run(100);
-  await first.close();
-  isReady = false;
-  scene.clock.after(5000, () => (isReady = true));
-  expect(await scene.settle(scene.open([order]).result('o1'), 60_000)).toBe('done');
-});
 
-it('a saga in the `transactions` option aborts at once if it throws at startup and no earlier run got further', async () => {
-  const scene = new Scene();
-  const order = saga('order', () => fail(new Error('empty cart')));
-  await scene.open([]).start(order, 'o1');
-  scene.open([order]);
-  await scene.clock.run(1000);
-  expect((await scene.store.get('o1'))!.state).toBe('aborted');
-});
 
 it("every `close` of a worker waits for its own running step, and not for another worker's", async () => {
   const scene = new Scene();

@@ -86,7 +86,7 @@ export function storeConformance(
         }
         const calls: Promise<boolean>[] = [];
         for (const [at, wakeOn] of waits.entries()) {
-          calls.push(store.suspend!(`${id}-${at}`, at === 4 ? 2 : 1, century, wakeOn));
+          calls.push(store.suspend(`${id}-${at}`, at === 4 ? 2 : 1, century, wakeOn));
           if (how === 'in turn') await calls[at];
         }
         expect(await Promise.all(calls)).toEqual([true, true, true, true, false, true]);
@@ -97,7 +97,7 @@ export function storeConformance(
 
     it('`suspend` does not wake a transaction that the same call finishes', async () => {
       await create();
-      await store.suspend!(id, 1, { ...paid, state: 'aborted' }, ['paid']);
+      await store.suspend(id, 1, { ...paid, state: 'aborted' }, ['paid']);
       expect(await dueIds()).toEqual([]);
     });
 
@@ -128,7 +128,7 @@ export function storeConformance(
     });
 
     it("`overdueNames` lists each saga name once, until that saga's transactions have finished", async () => {
-      const overdue = async (ms: number) => (await store.overdueNames!(ms)).filter((found) => found === name);
+      const overdue = async (ms: number) => (await store.overdueNames(ms)).filter((found) => found === name);
       for (const end of 'xyz') await create(id + end);
       await fixture.pass(2000);
       expect([await overdue(1000), await overdue(60_000)]).toEqual([[name], []]);
@@ -311,7 +311,7 @@ export function storeConformance(
         id: id + end,
         wakeOn: [...names],
       }));
-      expect(await store.woken!(waits)).toEqual([`${id}a`, `${id}c`]);
+      expect(await store.woken(waits)).toEqual([`${id}a`, `${id}c`]);
     });
 
     it('renews leases while their transactions are being written', async () => {
@@ -333,7 +333,7 @@ export function storeConformance(
       });
       await fixture.pass(10_000);
       const steps = [{ name: 'b', value: 'new' }];
-      expect(await store.restart!(id, 1, { name, steps, stepCount: 3 })).toBe(true);
+      expect(await store.restart(id, 1, { name, steps, stepCount: 3 })).toBe(true);
       const found = (await store.get(id))!;
       expect(found).toMatchObject({ name, state: 'open', token: 2, input: 'input', steps });
       expect(found).toMatchObject({ owner: null, output: null, attempts: 0, problem: null });
@@ -350,7 +350,7 @@ export function storeConformance(
     ] as const)('rejects a restart in state %s with token %i and stepCount %i', async (state, token, stepCount) => {
       await create();
       await store.update(id, 1, { state, steps: records('a', 'b') });
-      expect(await store.restart!(id, token, { name, steps: [], stepCount })).toBe(false);
+      expect(await store.restart(id, token, { name, steps: [], stepCount })).toBe(false);
       expect(await store.get(id)).toMatchObject({ state, token: 1, steps: records('a', 'b') });
     });
 
@@ -364,7 +364,7 @@ export function storeConformance(
         };
         const [isAdded, isRestarted] = await Promise.all([
           add(),
-          store.restart!(one, 1, { name, steps: [], stepCount: 0 }),
+          store.restart(one, 1, { name, steps: [], stepCount: 0 }),
         ]);
         expect([isRestarted, (await store.get(one))!.steps.length]).toEqual([!isAdded, Number(isAdded)]);
       }
@@ -408,7 +408,7 @@ export function storeConformance(
         const found: (readonly [number, string])[] = [];
         for (let size = -1; size < found.length;) {
           size = found.length;
-          found.push(...(await store.browse!({ filter, after: found.at(-1) ?? null, limit: 2 }))!);
+          found.push(...(await store.browse({ filter, after: found.at(-1) ?? null, limit: 2 }))!);
         }
         const letters = found.flatMap(([, one]) => (one.startsWith(`${id}-`) ? one[id.length + 1] : []));
         expect(letters.join('')).toBe(order.replace(/./g, '$&$&$&'));
