@@ -149,14 +149,24 @@ export function missingJob(queue: Queue, id: string): QuorateError {
 
 /** Retries the jobs that are dead now, except cancelled ones, in the order in which they died. Returns their number. */
 export async function retryDead(queue: Queue, options?: CallOptions): Promise<number> {
-  const ids: string[] = [];
+  return queue.retry((await listDead(queue, options)).failed, options);
+}
+
+/** Returns the ids of the dead jobs that have failed, in the order in which they died, and counts the cancelled ones. */
+export async function listDead(
+  queue: Queue,
+  options?: CallOptions,
+): Promise<{ readonly failed: readonly string[]; readonly cancelled: number }> {
+  const failed: string[] = [];
+  let total = 0;
   let after: string | null = null;
   do {
     const page: JobPage<JobInfo> = await queue.list('dead', { ...options, after, limit: MAX_BATCH });
-    ids.push(...page.jobs.filter((job) => !wasCancelled(job)).map(({ id }) => id));
+    failed.push(...page.jobs.filter((job) => !wasCancelled(job)).map(({ id }) => id));
+    total += page.jobs.length;
     after = page.next;
   } while (after !== null);
-  return queue.retry(ids.reverse(), options);
+  return { failed: failed.reverse(), cancelled: total - failed.length };
 }
 
 /**

@@ -60,12 +60,24 @@ export async function retryStuckRecord(
   });
   if (!isDone) return { isDone };
   if (error !== undefined) return { isDone, error };
-  await scanDeadLetters(stream, group, { after: String(letters?.until ?? 0), signal: at.signal }, (stored) => {
+  error = await findErrorOfNewLetter(stream, group, at, letters?.until ?? 0);
+  return error === undefined ? { isDone } : { isDone, error, isDead: true };
+}
+
+/** Returns the error of a record, if it has become a dead letter at or after the offset `from` of the dead letters. */
+async function findErrorOfNewLetter(
+  stream: Stream,
+  group: string,
+  { partition, offset, signal }: StuckPosition,
+  from: number,
+): Promise<string | undefined> {
+  let error: string | undefined;
+  await scanDeadLetters(stream, group, { after: String(from), signal }, (stored) => {
     const letter = decodeDeadLetter(stored);
     if (letter.partition === partition && letter.record.offset === offset) error = letter.error;
     return error !== undefined;
   });
-  return error === undefined ? { isDone } : { isDone, error, isDead: true };
+  return error;
 }
 
 async function findStuck(stream: Stream, group: string, at: StuckPosition): Promise<StuckRecord | undefined> {
@@ -82,7 +94,8 @@ async function requireStuck(stream: Stream, group: string, at: StuckPosition): P
 
 /**
  * Gives all dead letters, or the oldest with the record id `id`, one more attempt. `replayed` is their number, and
- * `dead` the number of dead letters afterwards. `isDone` is `false` if the consumers have not finished yet.
+ * `dead` the number of dead letters afterwards. `isDone` is `false` if the consumers have not finished yet. `error` is
+ * set if the letter `id` has failed again.
  *
  * @throws QuorateError with code `conflict` if no consumer runs, or another replay does; `not-found`; `too-large`
  */
@@ -90,7 +103,7 @@ export async function replayDeadLetters(
   stream: Stream,
   group: string,
   { id, signal }: CallOptions & { readonly id?: string | undefined } = {},
-): Promise<{ readonly replayed: number; readonly dead: number; readonly isDone: boolean }> {
+): Promise<{ readonly replayed: number; readonly dead: number; readonly isDone: boolean; readonly error?: string }> {
   const { members, dead } = await stream.group(group).status({ signal });
   if (dead === 0 && id !== undefined) throw noSuchLetterError(stream, group, id);
   if (dead === 0) return { replayed: 0, dead, isDone: true };
@@ -118,7 +131,11 @@ export async function replayDeadLetters(
   const isDone = await waitBriefly(log, signal, async () => (await readRange()).from >= until);
   if (isDone && (await wasCopied(stream, group, only, signal)))
     throw new QuorateError('conflict', `${subject} ran another replay instead; try again`, { outcome: 'unknown' });
-  return { replayed: id === undefined ? range.count : 1, dead: (await readRange()).count, isDone };
+  const result = { replayed: id === undefined ? range.count : 1, dead: (await readRange()).count, isDone };
+  if (!isDone || only === undefined) return result;
+  const { partition, record } = decodeDeadLetter(only);
+  const error = await findErrorOfNewLetter(stream, group, { partition, offset: record.offset, signal }, range.until);
+  return error === undefined ? result : { ...result, error };
 }
 
 /**

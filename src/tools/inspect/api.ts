@@ -123,7 +123,8 @@ export class Api {
     const { tokens } = this.#deps;
     const user = await tokens.ownerOf(authorization);
     if (user !== null || !tokens.isConfigured) return user;
-    throw new QuorateError('unauthorized', 'send the token in the header Authorization: Bearer TOKEN');
+    const problem = authorization === null ? 'the request has no token' : 'the token was refused';
+    throw new QuorateError('unauthorized', `${problem}; send a valid one in the header Authorization: Bearer TOKEN`);
   }
 
   #part(name: string): NamedPart {

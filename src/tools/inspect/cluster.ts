@@ -77,11 +77,7 @@ export interface ClusterView extends Verdict {
    * @defaultValue missing if the cluster is not a store
    */
   readonly store?: StoreView;
-  /**
-   * The last 20 events of each other member that answered.
-   *
-   * @defaultValue missing if the view comes from an older version of this library
-   */
+  /** The last 20 events of each other member that answered. */
   readonly events?: readonly MemberEvent[];
 }
 

@@ -8,6 +8,7 @@ import {
 } from '../../base/core/errors.ts';
 import { isPlain } from '../../base/core/is-plain.ts';
 import type { EventLog } from './events.ts';
+import { truncate } from './kinds/engine-reader.ts';
 import { toErrorFields, type NamedPart } from './parts.ts';
 import type { CommandArguments, PartArgument, PartCommand } from './part.ts';
 import { toJson, type Json } from './to-json.ts';
@@ -33,6 +34,9 @@ export interface CommandRecord {
 
 /** The limit on concurrent commands. Operators run them by hand, so more than this indicates a mistake. */
 export const MAX_RUNNING = 16;
+
+/** The most characters of an argument in an event, so that the outcome still fits in the message. */
+const MAX_LOGGED_LENGTH = 80;
 
 /** Runs operator commands as they arrive, and writes an audit record for each. */
 export class Commands {
@@ -70,12 +74,14 @@ export class Commands {
   }
 
   #audit(record: CommandRecord): void {
-    const { who, part, command, outcome, error } = record;
+    const { who, part, command, args, outcome, error } = record;
+    const values = Object.entries(args).map(([name, value]) => `${name}: ${truncate(String(value), MAX_LOGGED_LENGTH)}`);
+    const argsSuffix = values.length === 0 ? '' : ` (${values.join(', ')})`;
     const outcomeText = { done: 'done', failed: 'not done', unknown: 'perhaps done' }[outcome];
     const errorSuffix = error === undefined ? '' : `: ${error.message}`;
     this.#events.add(part, {
       name: 'command',
-      message: `${who} ran the command ${command}: ${outcomeText}${errorSuffix}`,
+      message: `${who} ran the command ${command}${argsSuffix}: ${outcomeText}${errorSuffix}`,
     });
     this.#onCommand(record);
   }

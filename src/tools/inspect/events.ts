@@ -62,7 +62,7 @@ export interface MemberEvent extends InspectedEvent {
 /** How many events a member sends with its status: more than normally occur between two polls by the page. */
 export const SHARED_EVENTS = 20;
 
-/** The events that another member sent with its status. Compatibility: older versions send none. */
+/** Validates the events that another member sent with its status. */
 export function readEvents(member: NodeId, events: unknown): readonly MemberEvent[] {
   if (!Array.isArray(events)) return [];
   return events.slice(-SHARED_EVENTS).flatMap((event) => {

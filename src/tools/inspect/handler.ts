@@ -58,7 +58,7 @@ export class Handler {
   }
 
   async #route(request: Request, path: string): Promise<Response> {
-    const { hosts } = this.#deps.settings;
+    const { hosts, servesPage } = this.#deps.settings;
     const host = hostOf(request);
     const isAllowedHost = hosts.allow(host);
     // Orchestrators may probe under any host name. An unknown host gets only pass or fail, with no details.
@@ -69,9 +69,13 @@ export class Handler {
         'add the name to the option hosts of the inspection (--allow-host on the command line), or use the IP address';
       return errorResponse(403, 'wrong-host', `requests for the host ${host} are not answered; ${remedy}`);
     }
+    if (path === '/metrics') return this.#metrics(request);
+    if (!servesPage) {
+      const remedy = 'set the option token of inspect, or token: false if your own login protects this path';
+      return errorResponse(404, 'not-found', `without a token, only probes and metrics are served; ${remedy}`);
+    }
     const file = pageFile(path);
     if (file !== null) return respond(200, file.type, file.text);
-    if (path === '/metrics') return this.#metrics(request);
     if (path === '/events') return this.#serveEvents(request);
     return this.#api(request, path);
   }

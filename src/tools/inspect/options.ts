@@ -22,15 +22,18 @@ export interface InspectOptions extends ReportOptions {
    * one token per person or program, `{ ann: '...', ci: '...' }`, command records show who ran each command. Probes and
    * metrics need no token.
    *
-   * @defaultValue none: anyone who can connect may read, and nobody can run commands
+   * Pass `false` if your own login protects the handler. Every request may then read, and none can run commands.
+   *
+   * @defaultValue none: `inspect` serves only probes and metrics. `openInspection` listens only on a loopback address,
+   * where anyone may read
    */
-  readonly token?: Token;
+  readonly token?: Token | false;
   /**
    * Whose payloads the page and its JSON routes show: the inputs and results of jobs, sagas and their steps, and the data
    * and headers of records. `'dead'` shows only those of dead jobs and dead letters. `'all'` needs a `token`. Ids, keys,
    * progress and errors are always shown.
    *
-   * @defaultValue `'all'` with a `token`, otherwise `'dead'`
+   * @defaultValue `'all'` with a token, `'dead'` for `openInspection` without the option `token`, otherwise `'none'`
    */
   readonly payloads?: 'all' | 'dead' | 'none';
   /**
@@ -74,6 +77,8 @@ export type ShownPayloads = NonNullable<InspectOptions['payloads']>;
 /** The options of `inspect` after validation. */
 export interface InspectSettings {
   readonly tokens: Tokens;
+  /** Whether the handler serves more than probes and metrics. */
+  readonly servesPage: boolean;
   readonly payloads: ShownPayloads;
   readonly hosts: AllowedHosts;
   readonly path: string;
@@ -102,14 +107,15 @@ export function checkInspectOptions(options: InspectOptions): InspectSettings {
   if (transport !== null && !hasMethods<Transport>(transport, 'channel')) {
     throw new InvalidOptionError('transport', transport, 'a Transport');
   }
-  const tokens = new Tokens(token);
-  const { payloads = tokens.isConfigured ? 'all' : 'dead' } = options;
+  const tokens = new Tokens(token === false ? undefined : token);
+  const { payloads = tokens.isConfigured ? 'all' : 'none' } = options;
   if (!['all', 'dead', 'none'].includes(payloads))
     throw new InvalidOptionError('payloads', payloads, "'all', 'dead' or 'none'");
   if (payloads === 'all' && !tokens.isConfigured)
     throw new InvalidOptionError('payloads', payloads, "'dead' or 'none', unless you also set token");
   return {
     tokens,
+    servesPage: token !== undefined,
     payloads,
     hosts: new AllowedHosts(hosts),
     path,

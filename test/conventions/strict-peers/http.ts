@@ -95,7 +95,7 @@ export default {
 
   inspect: {
     async 'the event stream states its content type, and that proxies must not buffer it'() {
-      await using inspection = inspect({});
+      await using inspection = inspect({}, { token: false });
       const response = await inspection(
         new Request('http://localhost/events', { headers: { accept: 'text/event-stream' } }),
       );

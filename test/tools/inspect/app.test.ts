@@ -14,7 +14,7 @@ async function open(options?: Parameters<typeof openApp>[1]) {
 }
 
 function reader(parts: Inspected, options?: InspectOptions) {
-  const inspection = inspect(parts, options);
+  const inspection = inspect(parts, { token: false, ...options });
   onTestFinished(() => inspection.close());
   return async (path: string) => (await inspection(new Request(`http://localhost/${path}`))).text();
 }

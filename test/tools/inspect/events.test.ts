@@ -33,7 +33,7 @@ async function follow(inspection: Inspection, headers = {}): Promise<ReadableStr
 it('the event stream replays missed events and then sends new events', async () => {
   const { part, tell } = emittingPart();
   const { clock } = new VirtualTime();
-  const inspection = inspect({ part }, { clock });
+  const inspection = inspect({ part }, { token: false, clock });
   for (const name of ['one', 'two']) tell(name);
   const reader = await follow(inspection, { 'last-event-id': '1' });
   expect((await reader.read()).value).toBe(':\n\n');
@@ -48,14 +48,14 @@ it('the event stream replays missed events and then sends new events', async () 
 
 it('returns all retained events when Last-Event-ID is from before a restart', async () => {
   const { part, tell } = emittingPart();
-  const inspection = inspect({ part });
+  const inspection = inspect({ part }, { token: false });
   tell('one');
   expect((await ask(inspection, '/events', { headers: { 'last-event-id': '900' } })).json).toMatchObject([{ id: 1 }]);
 });
 
 it('the event stream sends a keep-alive comment after 15 seconds', async () => {
   const { clock } = new VirtualTime();
-  const reader = await follow(inspect({ part: emittingPart().part }, { clock }));
+  const reader = await follow(inspect({ part: emittingPart().part }, { token: false, clock }));
   await reader.read();
   await clock.run(15_000);
   expect((await reader.read()).value).toBe(':\n\n');
@@ -63,7 +63,7 @@ it('the event stream sends a keep-alive comment after 15 seconds', async () => {
 
 it('keeps sending keep-alive comments while there are no events', async () => {
   const { clock } = new VirtualTime();
-  const inspection = inspect({ part: emittingPart().part }, { clock });
+  const inspection = inspect({ part: emittingPart().part }, { token: false, clock });
   const reader = await follow(inspection);
   await clock.run(10 * 15_000);
   await inspection.close();
@@ -74,7 +74,7 @@ it('keeps sending keep-alive comments while there are no events', async () => {
 
 it('retains only the latest MAX_RETAINED_EVENTS events', async () => {
   const { part, tell } = emittingPart();
-  const inspection = inspect({ part });
+  const inspection = inspect({ part }, { token: false });
   for (let i = 0; i <= MAX_RETAINED_EVENTS; i++) tell('one');
   const events = (await ask(inspection, '/events')).json;
   expect([events.length, events[0].id]).toEqual([MAX_RETAINED_EVENTS, 2]);
@@ -82,7 +82,7 @@ it('retains only the latest MAX_RETAINED_EVENTS events', async () => {
 
 it('the event stream disconnects a slow reader instead of skipping events', async () => {
   const { part, tell } = emittingPart();
-  const inspection = inspect({ part });
+  const inspection = inspect({ part }, { token: false });
   const slow = await follow(inspection);
   for (let i = 0; i < 2 * MAX_QUEUED; i++) tell('one');
   let text = '';
@@ -93,7 +93,7 @@ it('the event stream disconnects a slow reader instead of skipping events', asyn
 });
 
 it('limits open streams to MAX_STREAMS, and frees a slot when a reader disconnects', async () => {
-  const inspection = inspect({ part: emittingPart().part });
+  const inspection = inspect({ part: emittingPart().part }, { token: false });
   const gone = new AbortController();
   const headers = { accept: 'text/event-stream' };
   const open = (signal?: AbortSignal): Promise<Response> =>
@@ -108,7 +108,7 @@ it('limits open streams to MAX_STREAMS, and frees a slot when a reader disconnec
 
 it("unsubscribes from a part's events when the inspection is closed", async () => {
   const { part, tell } = emittingPart();
-  const inspection = inspect({ part });
+  const inspection = inspect({ part }, { token: false });
   await inspection.close();
   await inspection.close();
   tell('one');

@@ -13,7 +13,7 @@ function countingPart(): Part & { readonly run: ReturnType<typeof vi.fn> } {
 }
 
 it('rejects an unknown Host header, to prevent DNS rebinding', async () => {
-  const inspection = inspect({ part });
+  const inspection = inspect({ part }, { token: false });
   const headers = { host: 'localhost.a.example' };
   for (const path of ['/', '/status', '/cluster', '/events', '/metrics', '/page.js']) {
     const { status, json } = await ask(inspection, path, { headers });
@@ -23,20 +23,40 @@ it('rejects an unknown Host header, to prevent DNS rebinding', async () => {
 
 it('accepts a Host header that is listed in `hosts`', async () => {
   const headers = { host: 'ops.example.com' };
-  expect((await ask(inspect({ part }, { hosts: ['ops.example.com'] }), '/status', { headers })).status).toBe(200);
+  expect((await ask(inspect({ part }, { token: false, hosts: ['ops.example.com'] }), '/status', { headers })).status).toBe(200);
 });
 
 it('answers /readyz for an unknown host but hides the failure reason', async () => {
   const checks = { ready: () => Promise.reject(new Error('no route to 10.0.0.3')) };
-  const inspection = inspect({ part: { ...part, checks } });
+  const inspection = inspect({ part: { ...part, checks } }, { token: false });
   const headers = { host: 'pod-7.example', accept: 'application/json' };
   expect(await ask(inspection, '/readyz', { headers })).toMatchObject({ status: 503, text: 'failed\n' });
   expect((await ask(inspection, '/readyz')).text).toBe('part: no route to 10.0.0.3\n');
 });
 
-it('without a configured token, `inspect` serves /status to anyone and rejects all commands', async () => {
+it('without the option `token`, `inspect` serves only probes and metrics', async () => {
+  const metrics = { render: () => ({ contentType: 'text/plain', body: '' }) };
+  await using inspection = inspect({ part }, { metrics, payloads: 'dead' });
+  for (const path of ['/livez', '/readyz', '/startupz', '/metrics'])
+    expect((await ask(inspection, path)).status, path).toBe(200);
+  const paths = ['', 'page.js', 'status', 'status/part', 'overview', 'cluster', 'events', 'views/part/find?id=a'];
+  for (const path of [...paths, 'members/a/status'])
+    expect(await ask(inspection, `/${path}`), path).toMatchObject({
+      status: 404,
+      json: { error: { message: expect.stringContaining('set the option token') } },
+    });
+});
+
+it('tells a refused token from a missing one', async () => {
+  await using inspection = inspect({ part }, { token: TOKEN });
+  expect((await ask(inspection, '/status')).json.error.message).toMatch(/^the request has no token/);
+  const headers = { authorization: 'Bearer another-token-than-that' };
+  expect((await ask(inspection, '/status', { headers })).json.error.message).toMatch(/^the token was refused/);
+});
+
+it('with `token: false`, `inspect` serves /status to anyone and rejects all commands', async () => {
   const counter = countingPart();
-  const inspection = inspect({ counter });
+  const inspection = inspect({ counter }, { token: false });
   expect((await ask(inspection, '/status')).json.parts.counter).toEqual({ kind: 'other', status: { count: 1 } });
   expect(await command(inspection, 'counter/reset')).toMatchObject({
     status: 403,
@@ -94,7 +114,7 @@ it('returns 413 for a body larger than MAX_BODY_BYTES', async () => {
 });
 
 it('serves the page with a strict CSP, relative URLs and no inline scripts or styles', async () => {
-  const inspection = inspect({ part }, { path: '/tools/cluster' });
+  const inspection = inspect({ part }, { token: false, path: '/tools/cluster' });
   const response = await inspection(new Request('http://localhost/tools/cluster/'));
   const html = await response.text();
   expect(response.headers.get('content-security-policy')).toBe(
@@ -110,14 +130,14 @@ it('serves the page with a strict CSP, relative URLs and no inline scripts or st
 });
 
 it('redirects to the path with a trailing slash, so that relative URLs work', async () => {
-  const inspection = inspect({ part }, { path: '/tools/cluster' });
+  const inspection = inspect({ part }, { token: false, path: '/tools/cluster' });
   const response = await inspection(new Request('http://localhost/tools/cluster'));
   expect([response.status, response.headers.get('location')]).toEqual([308, 'cluster/']);
   expect((await ask(inspection, '/status')).status).toBe(404);
 });
 
 it('answers HEAD as GET, without a body', async () => {
-  expect(await ask(inspect({ part }), '/status', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' });
+  expect(await ask(inspect({ part }, { token: false }), '/status', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' });
 });
 
 it('rejects a short token even if another token is valid', () => {
@@ -132,7 +152,7 @@ it('does not run a command when its path has extra segments', async () => {
 });
 
 it.each(['/other/part', '/status/part/more', '/status/%', '/commands/part'])('returns 404 for %s', async (path) => {
-  expect((await ask(inspect({ part }), path)).status).toBe(404);
+  expect((await ask(inspect({ part }, { token: false }), path)).status).toBe(404);
 });
 
 it('refuses a command without a content type', async () => {
@@ -143,7 +163,7 @@ it('refuses a command without a content type', async () => {
 it('/overview reports a timeout for a part whose `status()` hangs, and still shows other parts', async () => {
   const time = new VirtualTime();
   const stuck = { kind: 'log', status: () => new Promise(() => {}) };
-  await using inspection = inspect({ stuck, part }, { clock: time.clock });
+  await using inspection = inspect({ stuck, part }, { token: false, clock: time.clock });
   expect((await time.settled(ask(inspection, '/overview'))).json).toMatchObject({
     clusters: [],
     status: { parts: { stuck: { kind: 'log', error: { code: 'timeout' } }, part: { status: { count: 1 } } } },

@@ -25,7 +25,7 @@ class InspectedQueues extends QueuesFixture {
 
   constructor(options: InspectOptions = {}) {
     super();
-    this.inspection = inspect({ jobs: this.jobs }, { clock: this.clock, ...options });
+    this.inspection = inspect({ jobs: this.jobs }, { token: false, payloads: 'dead', clock: this.clock, ...options });
     onTestFinished(() => this.inspection.close());
   }
 
@@ -87,7 +87,7 @@ describe('jobs status', () => {
       await using jobs = await openJobsReplica({ transport, journal: new MemoryJournal(), members: { a: null } });
       await jobs.member.ready();
       const parts = how === 'beside its member' ? { jobs, own: jobs.member } : { jobs };
-      await using inspection = inspect(how === 'as a promise' ? { jobs: Promise.resolve(jobs) } : parts);
+      await using inspection = inspect(how === 'as a promise' ? { jobs: Promise.resolve(jobs) } : parts, { token: false });
       await jobs.queue('mail').add(1);
       const { clusters } = (await ask(inspection, '/overview')).json;
       expect(clusters).toMatchObject([{ part: 'own' in parts ? 'own' : 'jobs.member', leader: 'a' }]);

@@ -28,7 +28,7 @@ async function start(): Promise<{
 }> {
   const cluster = await StateCluster.start(state);
   const inspections = new Map(
-    Array.from(cluster.replicas, ([id, member]) => [id, inspect({ member }, { clock: cluster.clock })]),
+    Array.from(cluster.replicas, ([id, member]) => [id, inspect({ member }, { token: false, clock: cluster.clock })]),
   );
   onTestFinished(async () => {
     for (const inspection of inspections.values()) await inspection.close();
@@ -85,6 +85,21 @@ it('reports `awaySince` and emits events when a member goes down and comes back'
   await cluster.clock.run(5000);
   expect(await told()).toEqual([`member-away ${gone}`, `member-back ${gone}`]);
   expect(await member()).not.toHaveProperty('awaySince');
+});
+
+it('reports a membership change, but not the old ones that a restarted member replays', async () => {
+  const cluster = await StateCluster.start(state);
+  const [restarted, removed] = [...cluster.replicas.keys()].filter((id) => id !== cluster.leader!.transport.id);
+  await cluster.crash(restarted!);
+  await using inspection = inspect({ member: await cluster.open(restarted!) }, { token: false, clock: cluster.clock });
+  const changes = async (): Promise<string[]> => {
+    await cluster.clock.run(5000);
+    const events: PartEvent[] = (await ask(inspection, '/events')).json;
+    return events.filter(({ name }) => name === 'members-changed').map(({ message }) => message);
+  };
+  expect(await changes()).toEqual([]);
+  await cluster.settled(cluster.leader!.node.changeMembers({ type: 'remove', member: removed! }));
+  expect(await changes()).toEqual([`the members have changed to ${cluster.leader!.status().members.join(', ')}`]);
 });
 
 it('reports the package version of each member', async () => {

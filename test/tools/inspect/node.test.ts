@@ -2,12 +2,14 @@ import { once } from 'node:events';
 import fs from 'node:fs/promises';
 import { request, type IncomingMessage, type RequestListener, type ServerResponse } from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
+import { connect } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/entries/core.ts';
 import { inspect, type InspectOptions, type Part } from '../../../src/entries/inspect.ts';
 import { inspectionListener, openInspection, type OpenInspectionOptions } from '../../../src/entries/inspect/node.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { disksPart } from '../../../src/tools/inspect/node/parts.ts';
+import { QueuesFixture } from '../queues.ts';
 import { bearer, TOKEN } from './ask.ts';
 import { listen } from './serve.ts';
 
@@ -30,6 +32,31 @@ it('requires a token to listen on a non-loopback address', async () => {
   await expect(openInspection({ part }, { host: '0.0.0.0' })).rejects.toThrow(
     'token is undefined; it must be set, because other machines can reach the inspection at 0.0.0.0',
   );
+});
+
+it('refuses `token: false` on a non-loopback address', async () => {
+  await expect(openInspection({ part }, { host: '0.0.0.0', token: false })).rejects.toThrow('token is false');
+});
+
+it.each<[OpenInspectionOptions, string]>([
+  [{}, '"ann"'],
+  [{ token: false }, ''],
+])('with the options %j, the server shows the input of a dead job as %j', async (options, input) => {
+  const scene = new QueuesFixture();
+  await scene.addDeadJobs('mail', ['ann']);
+  await using inspection = await openInspection({ jobs: scene.jobs }, options);
+  const status: unknown = await (await fetch(`${inspection.url}status/jobs`)).json();
+  expect(status).toMatchObject({ queues: [{ deadLetters: [{ input }] }] });
+});
+
+it('answers a probe while many connections are idle', async () => {
+  const url = await open();
+  for (let count = 0; count < 150; count++) {
+    const socket = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => {});
+    onTestFinished(() => void socket.destroy());
+    await once(socket, 'connect');
+  }
+  expect((await fetch(`${url}livez`)).status).toBe(200);
 });
 
 it('accepts all options of `inspect`, including `path`', async () => {
@@ -114,7 +141,7 @@ it('works when mounted under a path by a framework that has already parsed the b
 });
 
 it('does not redirect when served at the root without a framework', async () => {
-  await using inspection = inspect({ part });
+  await using inspection = inspect({ part }, { token: false });
   expect((await fetch(await listen(inspectionListener(inspection)), { redirect: 'manual' })).status).toBe(200);
 });
 

@@ -89,6 +89,7 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     expect(await page.locator('td a').count()).toBe(5);
     await page.fill('#find input', '17');
     await page.click('#find button');
+    await page.click('.view .problem a');
     await page.waitForSelector('pre:has-text("<b>ann</b>")');
     expect(new URL(page.url()).search).toBe('?part=jobs&view=job&queue=mail&id=17');
     await page.click('[aria-label="Retry mail 17"]');
@@ -269,17 +270,6 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     await page.waitForSelector(`.events li:has-text("${other} leads") small:text-is("on a, b, c")`);
   });
 
-  it('prompts for the token, and prompts again when it is wrong', async () => {
-    const page = await visit((await open({ part: { status: () => ({ count: 3 }) } }, { token: TOKEN })).url);
-    await heading(page, 'This page needs a token.');
-    await page.fill('input', 'another-token-than-that');
-    await page.click('text=Open');
-    await expect.poll(() => page.inputValue('input')).toBe(''); // the page prompts again
-    await page.fill('input', TOKEN);
-    await page.keyboard.press('Enter');
-    await page.waitForSelector('dt:text-is("count") + dd:text-is("3")');
-  });
-
   it('marks the data as stale when the server stops responding', async () => {
     const inspection = await open({ part: { status: () => ({}) } });
     const page = await visit(inspection.url);
@@ -349,7 +339,7 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
 
   it.runIf(isThorough)('closes the event stream while the tab is hidden', async () => {
     const streams: AbortSignal[] = [];
-    const inspection = inspect({ part: { status: () => ({}) } });
+    const inspection = inspect({ part: { status: () => ({}) } }, { token: false });
     const url = await serve(async (request) => {
       if (request.url.endsWith('/events')) streams.push(request.signal);
       return inspection(request);

@@ -12,8 +12,8 @@ it.each<[InspectOptions, string[]]>([
   [{ token: TOKEN }, [...DEAD, ...LIVE]],
   [{ token: TOKEN, payloads: 'dead' }, DEAD],
   [{ token: TOKEN, payloads: 'none' }, []],
-  [{}, DEAD],
-  [{ payloads: 'none' }, []],
+  [{ token: false }, []],
+  [{ token: false, payloads: 'dead' }, DEAD],
 ])('with the options %j, the routes show the payloads %j', async (options, expected) => {
   const { app, get, runSeconds } = await openIncident(options);
   const mail = app.jobs.queue('mail', { maxAttempts: 1 });

@@ -109,7 +109,7 @@ it.each([{ wrong: {} }, { 'a/b': { status: () => null } }])(
 it('`inspect` defaults to the first transport found among its parts', async () => {
   const network = new MemoryNetwork();
   const partOn = (id: string) => ({ status: () => null, transport: network.transport(id) });
-  await using inspection = inspect({ first: partOn('a'), second: partOn('b') });
+  await using inspection = inspect({ first: partOn('a'), second: partOn('b') }, { token: false });
   expect((await ask(inspection, '/status')).json.member).toBe('a');
 });
 

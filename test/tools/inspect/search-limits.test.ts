@@ -28,7 +28,7 @@ describe('a search for the jobs of a key', () => {
       await mail.cancel(['retried']);
       return page;
     });
-    expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
+    expect(await view('jobs/find?id=k')).toMatchObject({
       matches: [],
       unsearched: ["the key's jobs in mail that changed state meanwhile"],
     });
@@ -46,7 +46,7 @@ describe('a search for the jobs of a key', () => {
       await runSeconds(1);
       return page;
     });
-    expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
+    expect(await view('jobs/find?id=k')).toMatchObject({
       matches: [{ job: { state: 'running' } }],
       unsearched: [],
     });
@@ -56,15 +56,15 @@ describe('a search for the jobs of a key', () => {
     const { mail, view } = await withRetry();
     await mail.addMany(many(40, { key: 'k' }));
     await mail.runNow(['retried']);
-    const { matches, unsearched } = await view('jobs/find?keys=true&id=k');
-    expect([matches.length, matches[0].job.id]).toEqual([26, 'retried']);
+    const { matches, unsearched } = await view('jobs/find?id=k');
+    expect([matches.length, matches.at(-1).job.id]).toEqual([26, 'retried']);
     expect(unsearched).toEqual(["the key's waiting jobs in mail after the first 25"]);
   });
 
   it('says so if a retry is beyond the scan', async () => {
     const { mail, view } = await withRetry();
     await mail.addMany(many(5001, { delayMs: 60_000 }));
-    expect((await view('jobs/find?keys=true&id=k')).unsearched).toContain(
+    expect((await view('jobs/find?id=k')).unsearched).toContain(
       'the delayed jobs of mail after the first 5,000',
     );
   });
@@ -74,7 +74,7 @@ describe('a search for the jobs of a key', () => {
     const mail = app.jobs.queue('mail');
     await mail.cancel((await mail.addMany(many(30, { key: 'k' }))).map(({ id }) => id));
     for (const name of ['a', 'b']) await app.jobs.queue(name).add(0, { id: 'same', key: 'k' });
-    expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
+    expect(await view('jobs/find?id=k')).toMatchObject({
       matches: { length: 27 },
       unsearched: ['the dead jobs of mail after the newest 25'],
     });
@@ -89,7 +89,7 @@ it('an engine without indexes finds a key, and runs only the retries that are no
   await worker.close();
   await mail.runNow(['due']);
   Object.assign(app.jobs.engine, { listKey: undefined, browse: undefined });
-  expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
+  expect(await view('jobs/find?id=k')).toMatchObject({
     matches: [{ job: { id: 'retried' } }],
     unsearched: [],
   });
@@ -108,11 +108,27 @@ it('a search says which dead letters and sagas it left out', async () => {
   for (let data = 0; data < 30; data++)
     await Promise.all([orders.append({ key: 'ann', data }), app.sagas.start(order, `ann/${data}`)]);
   await runSeconds(5);
-  for (const part of ['streams', 'sagas'])
-    expect(await view(`${part}/find?keys=true&id=ann`)).toMatchObject({
-      matches: { length: 25 },
-      unsearched: { length: 1 },
-    });
+  expect(await view('streams/find?id=ann')).toMatchObject({
+    matches: { length: 25 },
+    isComplete: false,
+    unsearched: ['the dead letters of g of orders after the oldest 25'],
+  });
+  for (let id = 30; id < 60; id++) await app.sagas.start(order, `ann/${id}`);
+  await runSeconds(5);
+  expect((await view('sagas/find?id=ann')).unsearched).toContain('the stuck sagas with a longer id, after 25 matches');
+});
+
+it('a search reads one page after the position of a group, and says that there are more', async () => {
+  const { app, view, runSeconds } = await openIncident();
+  const orders = app.streams.stream('orders', { partitions: 1 });
+  const consumer = orders.consume('g', () => {}, { from: 'start' });
+  await runSeconds(1);
+  await consumer.close();
+  for (const name of ['order', 'refund'])
+    await orders.append(Array.from({ length: 800 }, (_, data) => ({ id: `${name}-${data}`, data })));
+  const unsearched = ['the later records that g of orders has yet to handle'];
+  expect(await view('streams/find?id=order-7')).toMatchObject({ matches: [{ pending: { offset: 7 } }], unsearched });
+  expect(await view('streams/find?id=refund-700')).toEqual({ matches: [], isComplete: false, unsearched });
 });
 
 it('a search finds a stuck record whose key was shortened, and a saga with its latest stack', async () => {
@@ -125,7 +141,7 @@ it('a search finds a stuck record whose key was shortened, and a saga with its l
   app.sagas.work([order]);
   await app.sagas.start(order, 'a');
   await runSeconds(120);
-  expect((await view(`streams/find?keys=true&id=${key}`)).matches).toMatchObject([
+  expect((await view(`streams/find?id=${key}`)).matches).toMatchObject([
     { stuck: { key: expect.stringMatching(/…$/) } },
   ]);
   message = 'second';

@@ -65,8 +65,14 @@ describe.runIf(isInstalled('chromium'))('the search on the status page', () => {
 
     expect(await confirm(page, '.problem button:text-is("Retry now")')).toMatch(/^The record has failed again: Cannot/);
     fix();
-    for (const label of ['Retry now orders', 'Run now invoices', 'Retry mails', 'Replay orders', `Retry ${ORDER}`])
-      expect(await confirm(page, `[aria-label^="${label}"]`), label).toBe('Done.');
+    for (const [label, text] of Object.entries({
+      'Retry now orders': 'The group is no longer stuck on this record.',
+      'Run now invoices': 'Moved up 1 job.',
+      'Retry mails': 'Retried 1 job.',
+      'Replay orders': 'The record was handled, and is no longer a dead letter.',
+      [`Retry ${ORDER}`]: 'Requested the next attempt. The saga shows how it ends.',
+    }))
+      expect(await confirm(page, `[aria-label^="${label}"]`)).toBe(text);
     await page.waitForSelector('text=5 found, 0 with a problem');
     await page.waitForSelector('body[data-level="well"]');
   }
@@ -101,7 +107,7 @@ describe.runIf(isInstalled('chromium'))('the search on the status page', () => {
     const page = await visit(app);
     expect(await page.textContent('.stalled bdi')).toBe(shown);
     await page.goto(new URL(`?${new URLSearchParams({ view: 'find', id })}`, page.url()).href);
-    expect(await confirm(page, '.problem button:text-is("Cancel")')).toBe('Done.');
+    expect(await confirm(page, '.problem button:text-is("Cancel")')).toBe('Cancelled 1 job.');
     expect(await confirm(page, '.problem button:text-is("Settle")')).toBe('Done.');
     expect((await mail.list('dead')).jobs.map((job) => job.id)).toEqual([id]);
   });

@@ -20,7 +20,7 @@ describe('the search', () => {
     await startOrderIncident(app);
     await runSeconds(150);
     const results = await Promise.all(
-      ['jobs', 'streams', 'sagas'].map((part) => view(`${part}/find?keys=true&id=${ORDER}`)),
+      ['jobs', 'streams', 'sagas'].map((part) => view(`${part}/find?id=${ORDER}`)),
     );
     expect(results.flatMap(({ matches }) => matches)).toMatchObject([
       { query: { queue: 'mails' }, job: { state: 'dead', stack } },
@@ -39,36 +39,14 @@ describe('the search', () => {
     expect(await view('streams/group?stream=orders&group=shipping')).toMatchObject({ stuck: [{ stack }] });
   });
 
-  it('matches only ids without the parameter keys', async () => {
-    const { app, view, runSeconds } = await openIncident();
-    await startOrderIncident(app);
-    await runSeconds(150);
-    const count = async (path: string) => (await view(path)).matches.length;
-    const paths = [
-      `jobs/find?id=${ORDER}`,
-      `streams/find?id=${ORDER}`,
-      'sagas/find?id=order',
-      `sagas/find?id=${ORDER}`,
-    ];
-    expect(await Promise.all(paths.map(count))).toEqual([0, 0, 0, 1]);
-  });
-
-  it('uses the index of keys, and does not read the backlog', async () => {
-    const { app, view, runSeconds } = await openIncident();
-    const mail = app.jobs.queue('mail', BACKOFF);
-    await mail.add(0, { id: 'retried', key: 'k' });
-    const worker = mail.work(fail);
-    await runSeconds(1);
-    await worker.close();
-    await mail.addMany([...many(3000), { id: 'next', input: 0, key: 'k' }]);
-    const list = vi.spyOn(app.jobs.engine, 'list');
-    expect(await view('jobs/find?keys=true&id=k')).toMatchObject({
-      matches: [{ job: { id: 'retried' } }, { job: { id: 'next' } }],
-      unsearched: [],
+  it('finds the unstarted jobs of a key behind a long backlog, and says that it left the backlog out', async () => {
+    const { app, view } = await openIncident();
+    await app.jobs.queue('mail').addMany([...many(5100), { id: 'next', input: 0, key: 'ann' }]);
+    expect(await view('jobs/find?id=ann')).toMatchObject({
+      matches: [{ job: { id: 'next' } }],
+      isComplete: false,
+      unsearched: ['the waiting jobs of mail after the first 5,000'],
     });
-    const pages = await Promise.all(list.mock.results.map(({ value }) => value));
-    expect(list.mock.calls.map(([, { state }]) => state)).toEqual(['dead', 'running', 'done']);
-    expect(pages.flatMap(({ jobs }) => jobs)).toEqual([]);
   });
 
   it('bounds the scan of dead jobs, and says what it left out', async () => {
@@ -76,32 +54,32 @@ describe('the search', () => {
     const mail = app.jobs.queue('mail');
     await mail.cancel((await mail.addMany([{ input: 0, key: 'old' }, ...many(5500)])).map(({ id }) => id));
     const list = vi.spyOn(app.jobs.engine, 'list');
-    expect(await view('jobs/find?keys=true&id=old')).toMatchObject({
+    expect(await view('jobs/find?id=old')).toMatchObject({
       matches: [],
       unsearched: ['the dead jobs of mail after the newest 5,000'],
     });
-    expect(list).toHaveBeenCalledTimes(6);
+    expect(list.mock.calls.filter(([, { state }]) => state === 'dead')).toHaveLength(5);
   });
 
   it('returns a partial result instead of a timeout if the engine is slow', async () => {
     const scene = new QueuesFixture();
     await scene.addDeadJobs('mail', [1]);
     scene.before = () => new Promise((resolve) => scene.clock.after(1500, () => resolve(null)));
-    const inspection = inspect({ jobs: scene.jobs }, { clock: scene.clock });
+    const inspection = inspect({ jobs: scene.jobs }, { token: false, clock: scene.clock });
     onTestFinished(() => inspection.close());
-    const { json } = await drive(scene.clock, ask(inspection, '/views/jobs/find?keys=true&id=0'), 10_000);
-    expect(json).toMatchObject({ matches: [{ job: { id: '0' } }], unsearched: { length: 3 } });
+    const { json } = await drive(scene.clock, ask(inspection, '/views/jobs/find?id=0'), 10_000);
+    expect(json).toMatchObject({ matches: [{ job: { id: '0' } }], unsearched: { length: 5 } });
   });
 
-  it('finds the stuck sagas whose id contains the key', async () => {
+  it('finds the sagas whose id contains the key', async () => {
     const { app, view, runSeconds } = await openIncident();
     const refuse = () => Promise.reject(new FinalError('no'));
     const order = saga('order', async (step) => step('charge', () => {}, { undo: refuse }).then(refuse));
     app.sagas.work([order]);
     for (const id of ['ann/order-1', 'order-12', 'preorder-1']) await app.sagas.start(order, id);
     await runSeconds(1);
-    expect((await view('sagas/find?keys=true&id=order-1')).matches).toMatchObject([{ query: { id: 'ann/order-1' } }]);
-    expect((await view('sagas/find?keys=true&id=(order')).matches).toEqual([]);
+    expect((await view('sagas/find?id=order-1')).matches).toMatchObject([{ query: { id: 'ann/order-1' } }]);
+    expect((await view('sagas/find?id=(order')).matches).toEqual([]);
   });
 });
 

@@ -14,7 +14,7 @@ import { ask, command, TOKEN } from './ask.ts';
 
 class InspectedStreams extends StreamsFixture {
   open(parts: PartsOrEngines = { part: this.streams }, options: InspectOptions = {}): Inspection {
-    const inspection = inspect(parts, { clock: this.clock, ...options });
+    const inspection = inspect(parts, { token: false, payloads: 'dead', clock: this.clock, ...options });
     onTestFinished(() => inspection.close());
     return inspection;
   }

@@ -45,7 +45,7 @@ describe('transaction operator', () => {
 describe('the status of a coordinator', () => {
   async function start() {
     const scene = await waitingSagas();
-    const inspection = inspect({ sagas: scene.coordinator }, { clock: scene.clock });
+    const inspection = inspect({ sagas: scene.coordinator }, { token: false, clock: scene.clock });
     onTestFinished(() => inspection.close());
     return { ...scene, look: async () => (await ask(inspection, '/status')).text };
   }

@@ -167,7 +167,7 @@ describe('saga views', () => {
   it('list only unfinished sagas of a custom store', async () => {
     const { store, coordinator, clock } = await waitingSagas();
     Object.assign(store, { browse: undefined });
-    await using inspection = inspect({ sagas: coordinator }, { clock });
+    await using inspection = inspect({ sagas: coordinator }, { token: false, clock });
     const list = async (state: string) => (await ask(inspection, `/views/sagas/transactions?state=${state}`)).json;
     expect(await list('aborting')).toMatchObject({ transactions: [{ id: 'refund-7' }] });
     expect(await list('aborted')).toMatchObject({ error: { code: 'not-supported' } });
@@ -230,7 +230,7 @@ it('finished view requests do not count towards the concurrency limit', async ()
 it('view requests beyond 16 are rejected as `overloaded` while the engine hangs', async () => {
   const scene = new QueuesFixture();
   scene.before = () => new Promise(() => {});
-  const inspection = inspect({ jobs: scene.jobs }, { clock: scene.clock });
+  const inspection = inspect({ jobs: scene.jobs }, { token: false, clock: scene.clock });
   onTestFinished(() => inspection.close());
   const replies = Promise.all(Array.from({ length: 17 }, () => ask(inspection, '/views/jobs/find?id=1')));
   const codes = (await scene.within(5000, replies)).map(({ json }) => json.error.code);

@@ -8,10 +8,10 @@ import type { Jobs } from '../../../services/jobs/jobs.ts';
 import {
   changeJobs,
   explainJobs,
+  listDead,
   requireQueue,
   LISTED_STATES,
   removeSchedule,
-  retryDead,
   runRetriesNow,
   describeTiming,
   type JobChange,
@@ -209,9 +209,10 @@ function createCommands(jobs: Jobs, clock: Clock, onChange: () => void): Readonl
     ),
     resume: command('Lets workers start jobs of the queue again.', {}, (queue, options) => queue.resume(options)),
     retry: change('retry', 'Lets a dead job run again, with all its attempts.'),
-    'retry-all': command('Retries all dead jobs of the queue, except cancelled ones.', {}, async (queue, options) => ({
-      retried: await retryDead(queue, options),
-    })),
+    'retry-all': command('Retries all dead jobs of the queue, except cancelled ones.', {}, async (queue, options) => {
+      const { failed, cancelled } = await listDead(queue, options);
+      return { retried: await queue.retry(failed, options), ...(cancelled > 0 && { skipped: cancelled }) };
+    }),
     remove: change('remove', 'Permanently deletes a job. If it is running, it is aborted.'),
     'run-now': change('run-now', 'Makes a waiting job due now. Its key, its children and the limits still apply.'),
     'run-now-all': command(

@@ -1,4 +1,5 @@
 /** Status page support for a node of a replicated log: its health checks, events and operator commands. */
+import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import type { Transport } from '../../../base/core/transport.ts';
@@ -7,7 +8,7 @@ import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../..
 import type { MembershipManager } from '../../../replication/log/membership-manager.ts';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.ts';
 import { AbsenceTracker } from '../absence-tracker.ts';
-import type { CommandArguments, PartArgument, PartChecks, PartCommand } from '../part.ts';
+import type { CommandArguments, PartArgument, PartChecks, PartCommand, PartEvent } from '../part.ts';
 import { toJson } from '../to-json.ts';
 import { VERSION } from '../../../base/core/version.ts';
 import {
@@ -63,9 +64,10 @@ export const logKind: Kind = {
   },
 };
 
-function createEventSources(node: InspectedEmitter): PartEventSource[] {
+function createEventSources(node: InspectedEmitter & LogNode): PartEventSource[] {
   return [
     createEventSource(node, formatters),
+    createMembershipSource(node),
     createFailureSource(node, 'failed', (reason) => ({ name: 'failed', message: `this node has failed: ${reason}` })),
     createFailureSource(
       node,
@@ -76,13 +78,29 @@ function createEventSources(node: InspectedEmitter): PartEventSource[] {
   ];
 }
 
+/** Reports membership changes. A node also emits `members` for old entries of its log, as it replays them on start. */
+function createMembershipSource(node: InspectedEmitter & LogNode): PartEventSource {
+  const describe = (): string => {
+    const { members, learners } = node.status();
+    return [...members, ...learners.map((id) => `${id} (learner)`)].join(', ');
+  };
+  return (listener) => {
+    let known = tryOrUndefined(describe);
+    const members = (): PartEvent | null => {
+      const previous = known;
+      known = describe();
+      return known === previous ? null : { name: 'members-changed', message: `the members have changed to ${known}` };
+    };
+    return createEventSource(node, { members })(listener);
+  };
+}
+
 const formatters: EventFormatters = {
   leader: (leader: NodeId | null, term?: number) => {
     if (leader === null) return { name: 'leader-lost', message: 'no member leads' };
     const since = typeof term === 'number' ? ` in term ${term}` : '';
     return { name: 'leader-changed', message: `${leader} leads${since}` };
   },
-  members: () => ({ name: 'members-changed', message: 'the members have changed' }),
   inSync: (members: readonly NodeId[]) => ({ name: 'in-sync-changed', message: `in sync: ${members.join(', ')}` }),
   removed: () => ({ name: 'removed', message: 'this node was removed from the members' }),
   snapshot: (index: number) => ({ name: 'snapshot', message: `a snapshot covers the log up to entry ${index}` }),

@@ -45,9 +45,6 @@ const KEYS = `port host ${INSPECT_KEYS}` as const;
 /** The header size limit. The page sends no large headers, only a token. */
 const MAX_HEADER_BYTES = 8 * 1024;
 
-/** The connection limit. It is low because the only clients are operators and a few monitoring tools. */
-const MAX_CONNECTIONS = 128;
-
 /**
  * Serves the status page on its own HTTP server: `await openInspection({ member }, { port: 4180 })`. It also shows this
  * process and the disks that hold the members' journals. To use your own server, see `inspectionListener`.
@@ -65,13 +62,16 @@ export async function openInspection(
   checkOptionKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
-  if (token === undefined && !isLoopback(host)) {
+  if ((token === undefined || token === false) && !isLoopback(host)) {
     throw new InvalidOptionError('token', token, `set, because other machines can reach the inspection at ${host}`);
   }
   const namedParts = expandApps(parts);
   // Add the built-in `process` and `disks` sections, unless the application has passed its own under these names.
   const { process = processPart(), disks = disksPart(namedParts) } = namedParts;
-  const inspection = inspectParts({ ...namedParts, process, disks }, parts, pickOptions(options, INSPECT_KEYS));
+  // Only programs on this machine can connect to a server without a token.
+  const local = token === undefined && ({ token: false, payloads: options.payloads ?? 'dead' } as const);
+  const inspectOptions = { ...pickOptions(options, INSPECT_KEYS), ...local };
+  const inspection = inspectParts({ ...namedParts, process, disks }, parts, inspectOptions);
   try {
     const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);
     const { port: boundPort } = server.address() as AddressInfo;
@@ -93,7 +93,6 @@ export async function openInspection(
 /** Starts an HTTP server. @throws QuorateError if the address is in use or unavailable */
 async function listen(listener: RequestListener, host: string, port: number): Promise<Server> {
   const server = createServer({ maxHeaderSize: MAX_HEADER_BYTES }, listener);
-  server.maxConnections = MAX_CONNECTIONS;
   try {
     server.listen(port, host);
     await once(server, 'listening');

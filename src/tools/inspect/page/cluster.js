@@ -157,9 +157,9 @@ function stateCell({ state, role, problem, awaySince, isUnknown }, leader, uptim
  * @param {MemberView} member
  * @param {string | undefined} program
  */
-function renderVersion({ id, parts, version = '0.1' }, program) {
-  // Compatibility: a member that answers without a version is assumed to run 0.1.
-  if (parts !== null) versions.set(id, program === undefined ? [version] : [program, `quorate ${version}`]);
+function renderVersion({ id, parts, version }, program) {
+  if (parts !== null && version !== undefined)
+    versions.set(id, program === undefined ? [version] : [program, `quorate ${version}`]);
   const [first, second] = versions.get(id) ?? [];
   return first && element('span', { class: 'version' }, first, second && element('small', {}, second));
 }

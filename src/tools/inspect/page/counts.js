@@ -21,10 +21,15 @@ const DEAD_SAMPLES = 2;
  * @param {readonly (Child | readonly Child[])[]} content
  */
 export function renderCounts({ engine, problem, ageMs }, noun, count, content) {
-  if (problem !== null) return element('p', { class: 'error' }, `${engine}: ${problem}`);
-  if (count === 0) return element('p', { class: 'none' }, `There are no ${noun} on ${engine}.`);
-  const age = ageMs > FRESH_MS && element('p', { class: 'error' }, `Counted ${duration(ageMs)} ago.`);
-  return element('div', { class: 'counts' }, age, ...content);
+  if (problem !== null)
+    return element('p', { class: 'error' }, problem.includes(engine) ? problem : `${engine}: ${problem}`);
+  const none = element('p', { class: 'none' }, `There are no ${noun} on ${engine}.`);
+  return element('div', { class: 'counts' }, renderAge(ageMs), ...(count === 0 ? [none] : content));
+}
+
+/** Says how old an engine's counts are, unless they were just read. @param {number} ageMs */
+export function renderAge(ageMs) {
+  return ageMs > FRESH_MS && element('p', { class: 'error' }, `Counted ${duration(ageMs)} ago.`);
 }
 
 /**
@@ -47,12 +52,12 @@ export function buttonFactory(name, commands) {
 export function renderTable(names, rows, notes = []) {
   const head = names.map((name) => element('th', { scope: 'col' }, name));
   const body = rows.flatMap((row, index) => [
-    element('tr', {}, ...row.map((cell) => element('td', {}, cell))),
+    element('tr', {}, ...row.map((cell, column) => element('td', { 'data-label': names[column] }, cell))),
     notes[index] &&
       element('tr', { class: 'note' }, element('td', { colspan: names.length }, element('bdi', {}, notes[index]))),
   ]);
   const table = element('table', {}, element('thead', {}, element('tr', {}, head)), element('tbody', {}, body));
-  return element('div', { class: 'wide' }, table);
+  return element('div', { class: 'wide stacks' }, table);
 }
 
 /**

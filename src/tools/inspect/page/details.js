@@ -10,8 +10,8 @@ import { capitalize } from './words.js';
  * A search result, as the page shows it.
  *
  * @typedef {object} Finding
- * @property {string} noun - such as `Job in mail`
- * @property {string} id
+ * @property {string} noun - such as `job in mail`
+ * @property {string} [id] - absent if it was not read again
  * @property {string} state
  * @property {boolean} isProblem
  * @property {readonly (string | false)[]} facts
@@ -62,11 +62,7 @@ export function renderFacts(facts) {
  * @param {string | null} text - `null` if the reader may not see it
  */
 export function renderText(heading, text) {
-  const hidden = element(
-    'p',
-    { class: 'none' },
-    'Hidden by the option payloads. Without a token, that is the default.',
-  );
+  const hidden = element('p', { class: 'none' }, 'Hidden by the option payloads. Without a token, that is the default.');
   return (
     text !== '' && element('div', {}, element('h3', {}, heading), text === null ? hidden : element('pre', {}, text))
   );
@@ -105,7 +101,7 @@ export function renderPage(route, table, next) {
   return element(
     'div',
     {},
-    table || element('p', { class: 'none' }, 'There are none.'),
+    table || element('p', { class: 'none' }, links.some(Boolean) ? 'There are none on this page.' : 'There are none.'),
     element('nav', { 'aria-label': 'Pages' }, links),
   );
 }

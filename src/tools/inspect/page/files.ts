@@ -22,6 +22,7 @@ const files: Readonly<Record<string, { readonly type: string; readonly text: str
   '/details.js': { type: SCRIPT, text: read('./details.js') },
   '/counts.js': { type: SCRIPT, text: read('./counts.js') },
   '/steer.js': { type: SCRIPT, text: read('./steer.js') },
+  '/results.js': { type: SCRIPT, text: read('./results.js') },
   '/source.js': { type: SCRIPT, text: read('./source.js') },
   '/values.js': { type: SCRIPT, text: read('./values.js') },
   '/words.js': { type: SCRIPT, text: read('./words.js') },

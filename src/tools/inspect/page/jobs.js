@@ -85,7 +85,7 @@ export function describeJobMatch({ job, query: { queue = '' } }, button) {
   const { id, state, attempts, isDelayed, waitsFor, runAt, finishedAt } = job;
   const isFailing = state === 'waiting' && job.error !== '' && attempts > 0;
   return {
-    noun: `Job in ${queue}`,
+    noun: `job in ${queue}`,
     id,
     state: isFailing ? 'failing' : isDelayed ? 'delayed' : state,
     isProblem: isFailing || state === 'dead',

@@ -7,11 +7,11 @@ import { element, show } from './dom.js';
 import { mergeEvents, MAX_EVENTS, addPeerEvents } from './events.js';
 import { problemsOf, renderProblems } from './problems.js';
 import { installSearch, renderSearchField } from './search.js';
-import { streamEvents, fetchJson, setToken, takeTokenFromUrl, Unauthorized } from './source.js';
+import { streamEvents, fetchJson, hasCode, hasToken, ServerError, setToken, takeTokenFromUrl } from './source.js';
 import { commandMenuButton, installCommandDialog } from './steer.js';
 import { headingOf, knownKindOf, renderStatus } from './values.js';
-import { invalidateView, loadView, searchTerm, viewName } from './views.js';
-import { formatDateTime, formatTime } from './words.js';
+import { loadView, searchTerm, viewName } from './views.js';
+import { capitalize, formatDateTime, formatTime } from './words.js';
 
 /** @typedef {import('../cluster.ts').ClusterView} ClusterView */
 /** @typedef {import('../events.ts').InspectedEvent} InspectedEvent */
@@ -24,6 +24,9 @@ const REFRESH_MS = 2000;
 const IDLE_AFTER_POLLS = 30;
 const IDLE_REFRESH_MS = 5000;
 
+/** Events arrive in bursts, so the poll that they cause waits this long. */
+const DEBOUNCE_MS = 100;
+
 /** How many events are shown until the user expands the list. */
 const VISIBLE_EVENTS = 8;
 const VISIBLE_EVENTS_OF_PARTS = 3;
@@ -33,57 +36,69 @@ const levels = /** @type {const} */ (['well', 'warning', 'down']);
 /** @type {InspectedEvent[]} */
 const events = [];
 /**
- * The latest response from the server, and when it arrived.
+ * The latest response from the server, and when the content on the screen was read.
  *
  * @type {{ clusters: ClusterView[], status: Status, at: number } | null}
  */
 let last = null;
-/** @type {ReturnType<typeof setTimeout> | undefined} */
-let timer;
+/** Ends the pause after the current poll. */
+let pollSoon = () => {};
 let idlePolls = 0;
-/** Aborts when the page is hidden. */
+/** Aborts when the page is hidden, or asks for a token. */
 let visible = new AbortController();
 
 const byId = (/** @type {string} */ id) => /** @type {HTMLElement} */ (document.getElementById(id));
 
-async function refresh() {
-  clearTimeout(timer);
-  const { signal } = visible;
-  try {
-    const { clusters, status } = await fetchJson('overview');
-    const view = viewName === '' ? null : await loadView(status.parts);
-    if (signal.aborted) return;
-    last = { clusters, status, at: Date.now() };
-    addPeerEvents(last.clusters.flatMap(({ events = [] }) => events));
-    render(view);
-  } catch (error) {
-    if (signal.aborted) return;
-    if (error instanceof Unauthorized) return askForToken();
-    renderUnreachable();
+const sleep = (/** @type {number} */ ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+/** Polls one request after another, so that an old answer never replaces a newer one. @param {AbortSignal} signal */
+async function poll(signal) {
+  while (!signal.aborted) {
+    const woken = new Promise((resolve) => (pollSoon = () => resolve(null)));
+    const startedAt = performance.now();
+    await refresh(signal);
+    idlePolls = document.body.dataset['level'] === 'well' ? idlePolls + 1 : 0;
+    // A slow view, such as a search through many jobs, is read less often.
+    const busyMs = Math.min(2 * (performance.now() - startedAt), IDLE_REFRESH_MS);
+    const pauseMs = idlePolls > IDLE_AFTER_POLLS ? IDLE_REFRESH_MS : Math.max(REFRESH_MS, busyMs);
+    await Promise.race([sleep(pauseMs), woken.then(() => sleep(DEBOUNCE_MS))]);
   }
-  clearTimeout(timer);
-  idlePolls = document.body.dataset['level'] === 'well' ? idlePolls + 1 : 0;
-  timer = setTimeout(refresh, idlePolls > IDLE_AFTER_POLLS ? IDLE_REFRESH_MS : REFRESH_MS);
 }
 
-/** @param {Node | null} view - shown instead of the overview */
-function render(view) {
-  if (last === null) return;
-  const { clusters, status, at } = last;
-  const member = status.member ?? location.host;
-  show(byId('where'), 'As seen by ', element('b', {}, member));
-  show(byId('fresh'), formatTime(at));
-  const verdicts = verdictsOf(last);
+/** Reads and shows everything on the screen. @param {AbortSignal} signal */
+async function refresh(signal) {
+  try {
+    const { clusters, status } = await fetchJson('overview');
+    if (signal.aborted) return;
+    const at = Date.now();
+    last = { clusters, status, at: last?.at ?? at };
+    addPeerEvents(last.clusters.flatMap(({ events = [] }) => events));
+    renderHeadline(last);
+    const content = viewName === '' ? renderOverview(status, clusters) : await loadView(status.parts);
+    if (signal.aborted) return;
+    last.at = at;
+    show(byId('fresh'), formatTime(at));
+    show(byId('content'), content);
+  } catch (error) {
+    if (signal.aborted) return;
+    if (hasCode(error, 'unauthorized')) askForToken();
+    else renderUnreachable(error);
+  }
+}
+
+/** @param {{ clusters: readonly ClusterView[], status: Status }} seen */
+function renderHeadline({ clusters, status }) {
+  show(byId('where'), 'As seen by ', element('b', {}, status.member ?? location.host));
+  const verdicts = verdictsOf({ clusters, status });
   const [worst, ...rest] = verdicts.sort((a, b) => levels.indexOf(b.level) - levels.indexOf(a.level));
   const more = rest.filter(({ level }) => level !== 'well' || worst?.level === 'well').map(({ verdict }) => verdict);
   announce(
     worst?.level ?? 'well',
     worst?.verdict ?? 'This process answers.',
     more.join(' '),
-    !view && renderProblemLinks(status),
+    viewName === '' && renderProblemLinks(status),
   );
   show(byId('find'), renderSearchField(status.parts, searchTerm));
-  show(byId('content'), view ?? renderOverview(status, clusters));
 }
 
 /**
@@ -220,13 +235,19 @@ function renderOtherParts({ parts }, clusters) {
     });
 }
 
-/** Warns that the server is unreachable and that the data shown is stale. */
-function renderUnreachable() {
+/** Warns that the server is unreachable and that the data shown is stale. @param {unknown} error */
+function renderUnreachable(error) {
+  const server = last?.status.member ?? 'This server';
   const more = last === null ? '' : `What you see is from ${formatTime(last.at)}. See the page of another member.`;
-  announce('away', `${last?.status.member ?? 'This server'} does not answer.`, more);
+  if (error instanceof ServerError)
+    announce('away', `${server} answers with an error.`, `${capitalize(error.message)}. ${more}`);
+  else announce('away', `${server} does not answer.`, more);
 }
 
 function askForToken() {
+  visible.abort();
+  last = null;
+  for (const id of ['where', 'fresh', 'find']) byId(id).replaceChildren();
   const input = element('input', { type: 'password', name: 'token', autocomplete: 'current-password', required: true });
   const form = element(
     'form',
@@ -237,12 +258,17 @@ function askForToken() {
   form.addEventListener('submit', (event) => {
     event.preventDefault();
     setToken(input.value);
-    byId('content').replaceChildren();
-    start();
+    signIn();
   });
-  announce('away', 'This page needs a token.');
+  if (hasToken()) announce('warning', 'That token was refused.', 'Enter it again, without quotes around it.');
+  else announce('away', 'This page needs a token.');
   byId('content').replaceChildren(form);
   input.focus();
+}
+
+function signIn() {
+  for (const id of ['verdict', 'content']) byId(id).replaceChildren();
+  start();
 }
 
 /**
@@ -253,14 +279,13 @@ function start() {
   visible.abort();
   visible = new AbortController();
   idlePolls = 0;
-  void refresh();
+  void poll(visible.signal);
   const onEvent = (/** @type {InspectedEvent} */ event) => {
     events.unshift(event);
     events.length = Math.min(events.length, MAX_EVENTS);
     if (event.name === 'snapshot') return; // frequent under load, and not worth an early refresh
     idlePolls = 0;
-    clearTimeout(timer);
-    timer = setTimeout(refresh, 100); // debounce, because events arrive in bursts
+    pollSoon();
   };
   void streamEvents(onEvent, visible.signal, events[0]?.id ?? 0);
 }
@@ -269,13 +294,10 @@ takeTokenFromUrl();
 installCommandDialog();
 installSearch(/** @type {HTMLFormElement} */ (byId('find')));
 document.body.classList.toggle('has-view', viewName !== '');
-byId('steer').addEventListener('close', () => {
-  invalidateView();
-  void refresh();
-});
+byId('steer').addEventListener('close', () => pollSoon());
+addEventListener('hashchange', () => takeTokenFromUrl() && signIn());
 document.addEventListener('visibilitychange', () => {
   if (document.visibilityState === 'visible') return start();
   visible.abort();
-  clearTimeout(timer);
 });
 start();

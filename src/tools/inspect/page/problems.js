@@ -1,5 +1,5 @@
 /** The first section of the overview: the problems of all jobs, streams and sagas, with the buttons that repair them. */
-import { buttonFactory } from './counts.js';
+import { buttonFactory, renderAge } from './counts.js';
 import { element } from './dom.js';
 import { renderJobProblems } from './jobs.js';
 import { renderStreamProblems } from './streams.js';
@@ -23,9 +23,12 @@ export function problemsOf(name, part) {
 export function renderProblems(parts) {
   // Take turns, so that the many problems of one part do not hide those of the others.
   const ranked = Object.entries(parts).flatMap(([name, part]) =>
-    problemsOf(name, part).map((node, rank) => ({ node, rank })),
+    problemsOf(name, part).map((node, rank) => ({ name, node, rank })),
   );
   const visible = new Set([...ranked].sort((a, b) => a.rank - b.rank).slice(0, VISIBLE_PROBLEMS));
+  const ages = Object.entries(parts)
+    .filter(([name]) => ranked.some((problem) => problem.name === name))
+    .map(([, { status }]) => (status.store ?? status).ageMs);
   const rest = ranked.filter((problem) => !visible.has(problem)).map(({ node }) => node);
   return (
     ranked.length > 0 &&
@@ -34,6 +37,7 @@ export function renderProblems(parts) {
       { class: 'counts problems', 'aria-label': 'Problems' },
       ranked.filter((problem) => visible.has(problem)).map(({ node }) => node),
       rest.length > 0 && element('details', {}, element('summary', {}, `${rest.length} more`), rest),
+      renderAge(Math.max(...ages)),
     )
   );
 }

@@ -3,13 +3,19 @@ import { buttonFactory } from './counts.js';
 import { link, renderTitle, urlOf } from './details.js';
 import { element, renderId } from './dom.js';
 import { describeJobMatch } from './jobs.js';
-import { fetchJson } from './source.js';
+import { fetchJson, hasCode } from './source.js';
 import { setCommandTarget } from './steer.js';
 import { describeRecordMatch } from './streams.js';
 import { describeSagaMatch } from './transactions.js';
-import { capitalize, round } from './words.js';
+import { capitalize, formatTime, round } from './words.js';
 
-/** @typedef {import('./details.js').Finding & { route: import('./details.js').Route | null }} RoutedFinding */
+/** @typedef {import('../views/view.ts').Match} Match */
+/**
+ * An item of the result. `isKnown` is whether the last poll could read it; `seen` is its last state that was read.
+ *
+ * @typedef {Required<import('./details.js').Finding> & { part: string, item: Match['item'], route:
+ *   import('./details.js').Route | null, isKnown: boolean, seen: string }} Row
+ */
 
 /** @type {Record<string, (match: any, button: import('./counts.js').ButtonFactory) => import('./details.js').Finding>} */
 const describers = { jobs: describeJobMatch, streams: describeRecordMatch, transactions: describeSagaMatch };
@@ -17,10 +23,10 @@ const describers = { jobs: describeJobMatch, streams: describeRecordMatch, trans
 /** How many of the places that were not searched are named. */
 const MAX_NAMED_GAPS = 8;
 
-/** A single match opens at once, but not after a repair. */
-let isFirstSearch = true;
+/** How many items that have left the result of one part are still looked up. Older ones leave the screen. */
+const MAX_LOOKUPS = 25;
 
-/** The rows so far. They keep their place after a repair, so that no other row moves under the pointer. @type {Map<string, RoutedFinding>} */
+/** The rows by item. They keep their place, so that none moves under the pointer. @type {Map<string, Row>} */
 const rows = new Map();
 
 /** The names of the parts that can be searched. @param {Record<string, any>} parts */
@@ -55,53 +61,114 @@ export function installSearch(form) {
  * @returns {Promise<import('./dom.js').Child[]>}
  */
 export async function search(parts, id) {
-  const results = await Promise.all(searchableParts(parts).map((name) => searchPart(name, parts[name], id)));
-  const findings = results.flatMap((result) => result.findings).sort((a, b) => +b.isProblem - +a.isProblem);
-  if (findings.length === 0 && id.trim() !== id && id.trim() !== '') return search(parts, id.trim());
+  const names = searchableParts(parts);
+  let results = await Promise.all(names.map((name) => searchPart(name, parts[name], id)));
+  if (id.trim() !== id && id.trim() !== '' && results.every(({ found }) => found.length === 0))
+    results = await Promise.all(names.map((name) => searchPart(name, parts[name], id.trim())));
+  const updates = await Promise.all(results.map((result) => withDeparted(result, parts[result.part])));
+  for (const row of updates.flat().sort((a, b) => +b.isProblem - +a.isProblem)) rows.set(keyOf(row), row);
   const gaps = results.flatMap((result) => result.gaps);
-  const errors = results.flatMap(({ error }) => (error ? element('p', { class: 'error' }, error) : []));
-  if (isFirstSearch && findings[0] && findings.length === 1 && gaps.length + errors.length === 0)
-    location.replace(urlOf(findings[0].route ?? {}));
-  isFirstSearch = false;
-  const goneState = gaps.length + errors.length === 0 ? 'resolved' : 'not found again';
-  const gone = { state: goneState, isProblem: false, facts: [], error: '', buttons: [] };
-  for (const [key, row] of rows) rows.set(key, { ...row, ...gone, route: null });
-  for (const finding of findings) rows.set(`${urlOf(finding.route ?? {})} ${finding.id}`, finding);
-  const problems = findings.filter(({ isProblem }) => isProblem).length;
-  const summary =
-    rows.size === 0
-      ? 'No job, saga, stuck record or dead letter was found with this id or key.'
-      : `${round(rows.size)} found, ${round(problems)} with a problem.`;
+  const failures = results.filter(({ error }) => error !== undefined);
+  const summary = summarize(failures.length, names.length, gaps.length > 0);
   return [
-    renderTitle('Results for', id, element('span', { class: 'none' }, summary)),
-    ...errors,
-    renderGaps(gaps),
-    element('ul', {}, Array.from(rows.values(), renderFinding)),
+    renderTitle('Results for', id, element('span', { class: failures.length > 0 ? 'error' : 'none' }, summary)),
+    element(
+      'div',
+      {},
+      failures.map(({ part, error }) => element('p', { class: 'error' }, `The search in ${part} failed: ${error}.`)),
+      renderGaps(gaps),
+    ),
+    element('ul', {}, Array.from(rows.values(), renderRow)),
   ];
 }
+
+/** @param {Pick<Row, 'part' | 'item'>} row */
+function keyOf({ part, item }) {
+  return `${part} ${urlOf(item)}`;
+}
+
+/**
+ * @param {number} failed - how many parts could not be searched
+ * @param {number} searched
+ * @param {boolean} hasGaps
+ */
+function summarize(failed, searched, hasGaps) {
+  if (failed === searched) return 'The search could not run.';
+  const known = [...rows.values()].filter(({ isKnown }) => isKnown);
+  const isPartial = failed > 0 || hasGaps || known.length < rows.size;
+  if (rows.size === 0 && !isPartial) return 'No job, saga or unfinished record has this in its id or key.';
+  const counts = `${round(known.length)} found, ${round(known.filter(({ isProblem }) => isProblem).length)} with a problem`;
+  return isPartial ? `Partial: ${known.length > 0 ? counts : 'nothing found in what was searched'}.` : `${counts}.`;
+}
+
+/** @typedef {{ part: string, found: Row[], gaps: readonly string[], error?: string }} PartResult */
 
 /**
  * @param {string} name
  * @param {{ kind: string, commands?: object }} part
  * @param {string} id
- * @returns {Promise<{ findings: RoutedFinding[], gaps: readonly string[], error?: string }>}
+ * @returns {Promise<PartResult>}
  */
 async function searchPart(name, part, id) {
   setCommandTarget(name, { [name]: part }, '');
-  const describe = /** @type {(typeof describers)[string]} */ (describers[part.kind]);
-  const button = buttonFactory(name, part.commands);
   try {
     /** @type {import('../views/view.ts').SearchResult} */
-    const { matches, isComplete, unsearched } = await fetchJson(
-      `views/${encodeURIComponent(name)}/find${urlOf({ id, keys: 'true' })}`,
-    );
-    return {
-      findings: matches.map((match) => ({ ...describe(match, button), route: { part: name, ...match.query } })),
-      gaps: isComplete || unsearched.length > 0 ? unsearched : [`some of ${name}`],
-    };
+    const { matches, unsearched } = await fetchJson(`views/${encodeURIComponent(name)}/find${urlOf({ id })}`);
+    return { part: name, found: matches.map((match) => toRow(name, part, match)), gaps: unsearched };
   } catch (error) {
-    return { findings: [], gaps: [], error: `The search in ${name} failed: ${/** @type {Error} */ (error).message}.` };
+    return { part: name, found: [], gaps: [], error: /** @type {Error} */ (error).message };
   }
+}
+
+/**
+ * @param {string} name
+ * @param {{ kind: string, commands?: object }} part
+ * @param {Match} match
+ * @returns {Row}
+ */
+function toRow(name, { kind, commands }, match) {
+  const { item, query } = match;
+  const finding = /** @type {(typeof describers)[string]} */ (describers[kind])(match, buttonFactory(name, commands));
+  const id = finding.id ?? rows.get(keyOf({ part: name, item }))?.id ?? '';
+  const seen = `last seen at ${formatTime(Date.now())}: ${finding.state}`;
+  return { ...finding, id, part: name, item, route: { part: name, ...query }, isKnown: true, seen };
+}
+
+/**
+ * Returns the rows of a part: its matches, and the earlier rows that have left the result, each looked up on its own.
+ *
+ * @param {PartResult} result
+ * @param {{ kind: string, commands?: object }} part
+ */
+async function withDeparted({ part: name, found, error }, part) {
+  const keys = new Set(found.map(keyOf));
+  const departed = [...rows.values()].filter((row) => row.part === name && !keys.has(keyOf(row)));
+  if (error !== undefined) return departed.map((row) => withoutDetails(row, false));
+  for (const row of departed.splice(0, departed.length - MAX_LOOKUPS)) rows.delete(keyOf(row));
+  const updated = [...found];
+  let isReachable = true;
+  for (const row of departed) {
+    try {
+      const match = isReachable && (await fetchJson(`views/${encodeURIComponent(name)}/match${urlOf(row.item)}`));
+      updated.push(match ? toRow(name, part, match) : withoutDetails(row, false));
+    } catch (error) {
+      updated.push(withoutDetails(row, hasCode(error, 'not-found')));
+      isReachable = hasCode(error, 'not-found') || hasCode(error, 'too-large');
+    }
+  }
+  return updated;
+}
+
+/**
+ * @param {Row} row
+ * @param {boolean} isDeleted - whether the server said that the item does not exist; otherwise it could not be read
+ * @returns {Row}
+ */
+function withoutDetails(row, isDeleted) {
+  const empty = { isProblem: false, facts: [row.seen], error: '', buttons: [] };
+  return isDeleted
+    ? { ...row, ...empty, state: 'no longer stored', route: null, isKnown: true }
+    : { ...row, ...empty, state: 'not known', isKnown: false };
 }
 
 /** @param {readonly string[]} gaps */
@@ -111,8 +178,8 @@ function renderGaps(gaps) {
   return gaps.length > 0 && element('p', { class: 'stalled' }, text);
 }
 
-/** @param {RoutedFinding} finding */
-function renderFinding({ noun, id, route, state, isProblem, facts, error, stack, buttons }) {
+/** @param {Row} row */
+function renderRow({ noun, id, route, state, isProblem, facts, error, stack, buttons }) {
   const message = element('bdi', {}, error);
   return element(
     'li',
@@ -124,8 +191,9 @@ function renderFinding({ noun, id, route, state, isProblem, facts, error, stack,
         'p',
         {},
         element('b', {}, capitalize(state)),
-        ` ${noun} `,
+        ' ',
         route ? link(route, renderId(id)) : renderId(id),
+        element('span', { class: 'none' }, ` · ${noun}`),
       ),
       element('small', {}, capitalize(facts.filter(Boolean).join(', '))),
       error !== '' &&

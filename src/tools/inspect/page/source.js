@@ -4,8 +4,25 @@
  * @typedef {import('../events.ts').InspectedEvent} InspectedEvent
  */
 
-/** The server rejected the page's token, or the page has none. */
-export class Unauthorized extends Error {}
+/** The server answered with an error. `code` is `unauthorized` if it refused the page's token, or the page has none. */
+export class ServerError extends Error {
+  /**
+   * @param {string} message
+   * @param {string | undefined} code
+   */
+  constructor(message, code) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/**
+ * @param {unknown} error
+ * @param {string} code
+ */
+export function hasCode(error, code) {
+  return error instanceof ServerError && error.code === code;
+}
 
 /** The token's storage key. It includes the path, because inspections on one server may have different tokens. */
 const TOKEN_KEY = `quorate token ${location.pathname}`;
@@ -13,23 +30,39 @@ const TOKEN_KEY = `quorate token ${location.pathname}`;
 /** The delay before the event stream reconnects. */
 const RECONNECT_MS = 2000;
 
-/** Moves the token from the URL to session storage, so that it does not leak when the URL is shared. */
+/**
+ * Moves the token from the URL to session storage, so that it does not leak when the URL is shared. Returns whether the
+ * URL had one. `URLSearchParams` would turn the `+` of a base64 token into a space.
+ */
 export function takeTokenFromUrl() {
-  const token = new URLSearchParams(location.hash.slice(1)).get('token');
-  if (token === null) return;
-  sessionStorage.setItem(TOKEN_KEY, token);
+  const [, token] = /^#token=(.*)$/s.exec(location.hash) ?? [];
+  if (token === undefined) return false;
+  try {
+    setToken(decodeURIComponent(token));
+  } catch {
+    setToken(token); // it has a `%` of its own
+  }
   history.replaceState(null, '', location.pathname + location.search);
+  return true;
 }
 
 /** @param {string} token */
 export function setToken(token) {
-  sessionStorage.setItem(TOKEN_KEY, token);
+  sessionStorage.setItem(TOKEN_KEY, token.trim());
 }
 
-/** @returns {Record<string, string>} */
+export function hasToken() {
+  return sessionStorage.getItem(TOKEN_KEY) !== null;
+}
+
+/**
+ * A valid token is printable ASCII. Any other is not sent, because `fetch` would throw instead of getting a refusal.
+ *
+ * @returns {Record<string, string>}
+ */
 function authorization() {
-  const token = sessionStorage.getItem(TOKEN_KEY);
-  return token === null ? {} : { authorization: `Bearer ${token}` };
+  const token = sessionStorage.getItem(TOKEN_KEY) ?? '';
+  return /^[\x21-\x7e]+$/.test(token) ? { authorization: `Bearer ${token}` } : {};
 }
 
 /**
@@ -38,10 +71,10 @@ function authorization() {
  */
 export async function fetchJson(path) {
   const response = await fetch(path, { headers: authorization(), signal: AbortSignal.timeout(5000) });
-  if (response.status === 401) throw new Unauthorized();
   if (response.ok) return response.json();
   const { error } = await response.json().catch(() => ({})); // a proxy may answer with HTML
-  throw new Error(error?.message ?? `the server answered with ${response.status}`);
+  const code = response.status === 401 ? 'unauthorized' : error?.code;
+  throw new ServerError(error?.message ?? `the server answered with ${response.status}`, code);
 }
 
 /**
@@ -56,7 +89,7 @@ export async function sendCommand(path, args) {
   const headers = { ...authorization(), 'content-type': 'application/json' };
   try {
     const response = await fetch(path, { method: 'POST', headers, body: JSON.stringify(args) });
-    return await response.json();
+    return { outcome: 'unknown', ...(await response.json()) }; // the JSON of a proxy has no outcome
   } catch (error) {
     return { outcome: 'unknown', error: { message: `there was no answer: ${String(error)}` } };
   }

@@ -3,6 +3,7 @@
  * The dialog has the id `steer`, and each button that opens it names its target in `data-steer`.
  */
 import { element, show } from './dom.js';
+import { describeResult } from './results.js';
 import { sendCommand } from './source.js';
 import { capitalize, escapeId, toWords } from './words.js';
 
@@ -22,8 +23,10 @@ import { capitalize, escapeId, toWords } from './words.js';
  */
 const targets = new Map();
 
+/** A command without an answer after this time is shown as unknown, until its answer arrives. */
+const SLOW_MS = 10_000;
+
 const outcomes = {
-  done: 'Done.',
   failed: 'Not done, and nothing has changed:',
   unknown: 'The outcome is unknown. Check before you repeat the command:',
 };
@@ -76,12 +79,10 @@ export function installCommandDialog() {
   document.addEventListener('click', ({ target }) => {
     const { steer, command, values = '{}' } = target instanceof HTMLElement ? target.dataset : {};
     if (steer === undefined) return;
-    const { parts = {}, path = '' } = targets.get(steer) ?? {};
     if (command === undefined) showCommandList(dialog, steer);
     else {
-      const url = `${path}commands/${steer}/${command}`;
       const given = { values: JSON.parse(values), label: /** @type {HTMLElement} */ (target).textContent ?? '' };
-      showCommandForm(dialog, steer, command, parts[steer].commands[command], url, given);
+      showCommandForm(dialog, steer, steer, command, given);
     }
     dialog.showModal();
   });
@@ -94,12 +95,13 @@ export function installCommandDialog() {
  * @param {string} name
  */
 function showCommandList(dialog, name) {
-  const { parts = {}, path = '' } = targets.get(name) ?? {};
+  const target = targets.get(name);
+  const { parts = {} } = target ?? {};
   const items = Object.entries(parts).flatMap(([part, { commands = {} }]) =>
     Object.entries(/** @type {Record<string, Command>} */ (commands)).map(([command, definition]) => {
       const button = element('button', { type: 'button' }, capitalize(toWords(command)));
       button.addEventListener('click', () =>
-        showCommandForm(dialog, name, command, definition, `${path}commands/${part}/${encodeURIComponent(command)}`),
+        showCommandForm(dialog, name, part, command, undefined, target),
       );
       return element('li', {}, button, element('small', {}, definition.description));
     }),
@@ -118,17 +120,24 @@ function showCommandList(dialog, name) {
  *
  * @param {HTMLDialogElement} dialog
  * @param {string} name
+ * @param {string} part
  * @param {string} command
- * @param {Command} described
- * @param {string} path
  * @param {{ values: Record<string, string>, label: string }} [given] - set if a button has opened this command directly
  */
-function showCommandForm(dialog, name, command, { description, args }, path, given) {
+function showCommandForm(dialog, name, part, command, given, target = targets.get(name)) {
+  const { parts = {}, path = '' } = target ?? {};
+  const { description, args } = /** @type {Command} */ (parts[part].commands[command]);
   const actionLabel = given?.label ?? capitalize(toWords(command));
   const back = element('button', { type: 'button' }, given ? 'Close' : 'Back');
   back.addEventListener('click', () => (given ? dialog.close() : showCommandList(dialog, name)));
   const submit = element('button', { type: 'submit', class: 'go' }, actionLabel);
   const result = element('p', { role: 'status' });
+  const report = (/** @type {string | null} */ outcome, /** @type {string} */ text, isWarning = false) => {
+    if (outcome === null) delete result.dataset['outcome'];
+    else result.dataset['outcome'] = outcome;
+    result.classList.toggle('warning', isWarning);
+    show(result, text);
+  };
   const form = element(
     'form',
     {},
@@ -143,17 +152,24 @@ function showCommandForm(dialog, name, command, { description, args }, path, giv
     event.preventDefault();
     const values = valuesOf(form, args, given?.values ?? {});
     submit.disabled = true;
-    show(result, 'Running …');
-    const { outcome, error, result: value } = await sendCommand(path, values);
-    result.dataset['outcome'] = outcome;
-    show(result, describeRepair(command, value) ?? `${outcomes[outcome]} ${error?.message ?? ''}`);
+    report(null, 'Running …');
+    const slowText = `No answer after ${SLOW_MS / 1000} s, so the outcome is unknown. The command may still take effect.`;
+    const timer = setTimeout(() => report('unknown', slowText), SLOW_MS);
+    const url = `${path}commands/${part}/${encodeURIComponent(command)}`;
+    const { outcome, error, result: value } = await sendCommand(url, values);
+    clearTimeout(timer);
+    const { text, isWarning = false } =
+      outcome === 'done'
+        ? describeResult(parts[part].kind, command, value, values)
+        : { text: `${outcomes[outcome]} ${error?.message ?? ''}` };
+    report(outcome, text, isWarning);
     offerOverrides(error?.code);
     submit.disabled = outcome === 'done';
     if (outcome === 'done') back.focus();
   });
   dialog.replaceChildren(
     title(actionLabel),
-    element('p', {}, description, ' ', element('small', {}, `Carried out by ${name}.`)),
+    element('p', {}, description, ' ', path !== '' && element('small', {}, `Runs on the member ${name}.`)),
     form,
   );
   const [first = submit] = /** @type {HTMLElement[]} */ ([...form.querySelectorAll('input, select')]);
@@ -200,22 +216,6 @@ function setUpOverrides(form, args, submit) {
   );
   offer(undefined);
   return offer;
-}
-
-/**
- * Describes the result of a repair. Stream consumers carry their commands out later, so these may be unfinished, or
- * may fail again. Returns `null` if a plain "Done" is accurate.
- *
- * @param {string} command
- * @param {any} result
- */
-function describeRepair(command, result) {
-  if (command === 'run-now-all' && result) return `Done. Retries that are due now: ${result.advanced}.`;
-  if (!['skip', 'retry', 'replay-dead'].includes(command)) return null;
-  if (result?.isDead) return `The record has failed its last attempt, and is now a dead letter: ${result.error}`;
-  if (result?.isDone && result.error !== undefined) return `The record has failed again: ${result.error}`;
-  if (result?.isDone === false) return 'Requested. No consumer has finished it yet.';
-  return result?.dead > 0 ? `Tried ${result.replayed} again. Dead letters that remain: ${result.dead}.` : null;
 }
 
 /** @param {string} text */

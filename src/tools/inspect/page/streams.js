@@ -11,7 +11,7 @@ import {
   shortened,
 } from './counts.js';
 import { link, renderFacts, renderPage, renderText, renderTitle } from './details.js';
-import { bytes, duration, round } from './words.js';
+import { bytes, duration, escapeId, round } from './words.js';
 
 /** @typedef {import('../kinds/streams.ts').StreamsView} StreamsView */
 /** @typedef {import('../kinds/streams.ts').GroupView} GroupView */
@@ -88,14 +88,24 @@ function stuckButtons(names, { partition, offset, canSkip }, button) {
 }
 
 /**
- * @param {import('../views/streams.ts').RecordMatch} match
+ * @param {import('../views/record-search.ts').RecordMatch} match
  * @param {ViewContext['button']} button
  * @returns {import('./details.js').Finding}
  */
 export function describeRecordMatch(match, button) {
   const { stream = '', group = '' } = match.query;
+  const plain = { noun: `record in ${group} of ${stream}`, isProblem: false, error: '', stack: '', buttons: [] };
+  if ('consumed' in match)
+    return { ...plain, state: 'consumed', facts: ['the group has moved past it, and it is not a dead letter'] };
+  if ('pending' in match) {
+    const { id, behind } = match.pending;
+    const named = { ...plain, ...(id !== undefined && { id }) };
+    if (behind === null) return { ...named, state: 'pending', facts: ['the group has not moved past it yet'] };
+    const fact = `its partition is stuck on ${escapeId(behind)}, so it may be waiting, failing or already handled`;
+    return { ...named, state: 'behind a stuck record', isProblem: true, facts: [fact] };
+  }
   const { id, attempts, error, stack } = 'stuck' in match ? match.stuck : match.letter;
-  const common = { noun: `Record in ${group} of ${stream}`, id, isProblem: true, error, stack };
+  const common = { ...plain, id, isProblem: true, error, stack };
   if ('stuck' in match) {
     const facts = [plural(attempts, 'attempt'), `failing since ${formatTimestamp(match.stuck.since)}`];
     return { ...common, state: 'stuck', facts, buttons: stuckButtons({ stream, group }, match.stuck, button) };
@@ -174,13 +184,14 @@ function renderDeadLetters({ group, stream, dead, deadLetters }, { route, button
 }
 
 /**
- * Renders one group, with the records that it is stuck on.
+ * Renders one group, with the records that it is stuck on. A route with `partition` and `offset` selects one record.
  *
  * @param {import('../views/streams.ts').GroupDetails} status
  * @param {ViewContext} context
  */
 export function renderGroup(status, { route, button }) {
   const { stream, group, isPaused, members, lag, dead, stuck } = status;
+  const whole = { ...route, partition: null, offset: null };
   const records = stuck.flatMap((record) => {
     const { id, key, partition, offset, attempts, since, error, stack, data, headers } = record;
     return [
@@ -203,10 +214,17 @@ export function renderGroup(status, { route, button }) {
     renderFacts({
       Consumers: element('bdi', {}, members.join(', ') || 'none'),
       Lag: round(lag),
-      'Dead letters': link({ ...route, view: 'dead-letters' }, round(dead)),
+      'Dead letters': link({ ...whole, view: 'dead-letters' }, round(dead)),
     }),
     ...records,
-    renderMore(status.omittedStuck),
+    route['offset']
+      ? element(
+          'p',
+          {},
+          stuck.length === 0 && `The group reports no error for offset ${route['offset']} of partition ${route['partition']}. `,
+          status.omittedStuck > 0 && link(whole, `Show ${plural(status.omittedStuck, 'other stuck record')}`),
+        )
+      : renderMore(status.omittedStuck),
     element('h3', {}, 'Partitions'),
     renderPartitionTable(status.partitions),
   ];

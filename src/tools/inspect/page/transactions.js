@@ -82,7 +82,7 @@ export function describeSagaMatch({ saga }, button) {
   const { id, name, attempts, problem, stack } = saga;
   const wait = describeWait(saga, Date.now());
   return {
-    noun: `Saga ${name}`,
+    noun: `saga ${name}`,
     id,
     state: describeState(saga),
     isProblem: problem !== null || (attempts > 0 && saga.dueInMs !== null),

@@ -19,12 +19,12 @@ import {
 import { infoOf } from '../../../services/jobs/values.ts';
 import { truncate } from '../kinds/engine-reader.ts';
 import type { QueueView } from '../kinds/jobs.ts';
-import { KeySearch } from './key-search.ts';
+import { JobSearch } from './job-search.ts';
 import {
   formatJson,
   PAGE_SIZE,
   parameter,
-  searchesKeys,
+  toSearchResult,
   type Match,
   type SearchResult,
   type ViewRequest,
@@ -51,6 +51,7 @@ export function jobViews(jobs: Jobs): Views {
     jobs: (request) => listJobs(jobs, request),
     job: (request) => readJob(jobs, request),
     find: (request) => findJobs(jobs, request),
+    match: async (request) => toJobMatch(await requireJob(jobs, request)),
   };
 }
 
@@ -66,14 +67,21 @@ async function listJobs(jobs: Jobs, { query, signal }: ViewRequest): Promise<Job
   };
 }
 
-async function readJob(jobs: Jobs, { query, signal, payloads }: ViewRequest): Promise<JobDetails> {
+/** @throws QuorateError with code `not-found` */
+async function requireJob(jobs: Jobs, { query, signal }: ViewRequest): Promise<ExplainedJob> {
   const id = parameter(query, 'id');
   const queue = await requireQueue(jobs, parameter(query, 'queue'), { signal });
   const job = await queue.get(id, { signal });
   if (job === null) throw missingJob(queue, id);
   const [explained] = await explainJobs(queue, [job], { signal });
+  return explained!;
+}
+
+async function readJob(jobs: Jobs, request: ViewRequest): Promise<JobDetails> {
+  const { payloads } = request;
+  const job = await requireJob(jobs, request);
   return {
-    ...toJobRow(explained!),
+    ...toJobRow(job),
     priority: job.priority,
     addedAt: job.addedAt,
     error: job.error?.message ?? '',
@@ -87,24 +95,25 @@ async function readJob(jobs: Jobs, { query, signal, payloads }: ViewRequest): Pr
 async function findJobs(jobs: Jobs, request: ViewRequest): Promise<SearchResult<JobMatch>> {
   const { query, signal } = request;
   const id = parameter(query, 'id');
-  if (tryOrUndefined(() => checkLabel('id', id)) === undefined)
-    return { matches: [], isComplete: true, unsearched: [] };
+  if (tryOrUndefined(() => checkLabel('id', id)) === undefined) return toSearchResult([], []);
   const queues = await jobs.queues({ signal });
-  const byId = await countInBatches(queues, signal, (queue) => jobs.engine.get(queue, id, { signal }));
-  const byKey = new KeySearch(jobs, id, request);
-  if (searchesKeys(query)) await byKey.run(queues);
-  // A job is found twice if its id is its key, or if its state changed during the search.
-  const all = [...byId.filter((job) => job !== null), ...byKey.found];
-  const found = [...new Map(all.map((job) => [`${job.queue} ${job.id}`, job])).values()];
-  const matches = await countInBatches([...new Set(found.map(({ queue }) => queue))], signal, async (queue) => {
-    const infos = found.filter((job) => job.queue === queue).map(infoOf);
-    return (await explainJobs(jobs.queue(queue), infos, { signal })).map((job) => ({
-      title: `Job in ${queue}, ${job.state}`,
-      query: { view: 'job', queue, id: job.id },
-      job: { ...toJobRow(job), stack: truncate(job.error?.stack) },
-    }));
-  });
-  return { matches: matches.flat(), isComplete: queues.length < MAX_BATCH, unsearched: byKey.unsearched };
+  const search = new JobSearch(jobs, id, request);
+  await search.run(queues);
+  if (queues.length >= MAX_BATCH) search.unsearched.add(`the queues after the first ${MAX_BATCH.toLocaleString('en')}`);
+  const found = await countInBatches([...search.found], signal, ([queue, byId]) =>
+    explainJobs(jobs.queue(queue), Array.from(byId.values(), infoOf), { signal }),
+  );
+  return toSearchResult(found.flat().map(toJobMatch), [...search.unsearched]);
+}
+
+function toJobMatch(job: ExplainedJob): JobMatch {
+  const { queue, id, state, error } = job;
+  return {
+    title: `Job in ${queue}, ${state}`,
+    query: { view: 'job', queue, id },
+    item: { queue, id },
+    job: { ...toJobRow(job), stack: truncate(error?.stack) },
+  };
 }
 
 /** Converts a job to a row for the page. Omits its input and result, which may be private. */

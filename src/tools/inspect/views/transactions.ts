@@ -4,6 +4,7 @@
  */
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { nullOnError } from '../../../io/client/errors.ts';
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import { History } from '../../../services/transaction/coordinator/history.ts';
 import { toOperatorView } from '../../../services/transaction/coordinator/operator.ts';
@@ -19,11 +20,12 @@ import type {
 } from '../../../services/transaction/store/store.ts';
 import { truncate } from '../kinds/engine-reader.ts';
 import {
+  createMatcher,
   formatJson,
   MAX_DETAIL_LENGTH,
   PAGE_SIZE,
   parameter,
-  searchesKeys,
+  toSearchResult,
   type Match,
   type SearchResult,
   type ViewRequest,
@@ -37,7 +39,7 @@ const FILTERS = ['stuck', 'active', 'open', 'committing', 'aborting', 'committed
 const MAX_ENTRIES = 500;
 const MAX_VALUE_LENGTH = 2000;
 
-/** The most unfinished transactions that are read from a store without `browse`. */
+/** The most ids that a search reads in one state, and the most transactions that are read from a store without `browse`. */
 const MAX_LISTED = 1000;
 
 /** A transaction in a list. */
@@ -74,7 +76,8 @@ export function transactionViews(store: TransactionStore): Views {
   return {
     transactions: (request) => listTransactions(store, request),
     transaction: (request) => readTransaction(store, request),
-    find: (request) => findTransaction(store, request),
+    find: (request) => findTransactions(store, request),
+    match: async ({ query }) => toSagaMatch(await requireTransaction(store, parameter(query, 'id'))),
   };
 }
 
@@ -103,8 +106,8 @@ function parseCursor(cursor: string | null): BrowsePosition | null {
 }
 
 /**
- * Emulates `browse` (paginated listing) for a store that lacks it, such as a custom store. Compatibility: a cluster on
- * an older version lacks it too. A position is `[time, id]`; the time is always 0 here, so the result is sorted by id.
+ * Emulates `browse` (paginated listing) for a store that lacks it, such as a custom store. A position is
+ * `[time, id]`; the time is always 0 here, so the result is sorted by id.
  *
  * @throws QuorateError
  */
@@ -119,11 +122,15 @@ async function browseByList(store: TransactionStore, query: BrowseQuery): Promis
   return takePage(positions.sort(byPosition), query);
 }
 
-async function readTransaction(store: TransactionStore, { query, payloads }: ViewRequest): Promise<TransactionDetails> {
-  const id = parameter(query, 'id');
+/** @throws QuorateError with code `not-found` */
+async function requireTransaction(store: TransactionStore, id: string): Promise<TransactionHistory> {
   const stored = await store.get(id);
-  if (stored === null)
-    throw new QuorateError('not-found', `there is no transaction ${id}; it may have finished and been deleted`);
+  if (stored !== null) return stored;
+  throw new QuorateError('not-found', `there is no transaction ${id}; it may have finished and been deleted`);
+}
+
+async function readTransaction(store: TransactionStore, { query, payloads }: ViewRequest): Promise<TransactionDetails> {
+  const stored = await requireTransaction(store, parameter(query, 'id'));
   const transaction = toOperatorView(stored);
   const show = (value: unknown, maxLength?: number): string | null =>
     payloads === 'all' || value === undefined ? formatJson(value, maxLength) : null;
@@ -154,42 +161,51 @@ function stackOf(stored: TransactionHistory): string {
 }
 
 /**
- * Finds the saga with an id. Sagas have no key, but their ids often contain one, as in `ann/order-7`, and so do the ids
- * of their children. Those are searched among the stuck sagas.
+ * The states that a search reads, with their names in its result. They follow a saga's life, so that a saga which moves
+ * on during the search is still found.
  */
-async function findTransaction(
-  store: TransactionStore,
-  { query, signal }: ViewRequest,
-): Promise<SearchResult<SagaMatch>> {
-  const wanted = parameter(query, 'id');
-  const stuck = searchesKeys(query) ? await listStuckIds(store) : [];
-  const related = stuck.filter((id) => id !== wanted && containsWord(id, wanted));
-  const found = await countInBatches([wanted, ...related.slice(0, PAGE_SIZE)], signal, (id) => store.get(id));
-  const matches = found
-    .filter((stored) => stored !== null)
-    .map((stored) => ({
-      title: `Saga ${stored.name}, ${stored.state}`,
-      query: { view: 'transaction', id: stored.id },
-      saga: { ...toTransactionRow(toOperatorView(stored)), stack: stackOf(stored) },
-    }));
-  const isPartial = stuck.length >= MAX_LISTED || related.length > PAGE_SIZE;
+const SEARCHED = [
+  ['stuck', 'stuck'],
+  ['open', 'open'],
+  ['committing', 'committing'],
+  ['aborting', 'compensating'],
+  ['aborted', 'aborted'],
+  ['committed', 'completed'],
+] as const;
+
+/** Finds the sagas whose id contains a text, as `ann/order-7` and the ids of its children contain `order-7`. */
+async function findTransactions(store: TransactionStore, request: ViewRequest): Promise<SearchResult<SagaMatch>> {
+  const wanted = parameter(request.query, 'id');
+  const matches = createMatcher(wanted);
+  const [ids, unsearched] = [new Set([wanted]), [] as string[]];
+  for (const [filter, name] of SEARCHED) {
+    const listed = request.isLate() ? null : await listIds(store, filter);
+    const related = listed?.filter((id) => !ids.has(id) && matches(id)) ?? [];
+    for (const id of related.slice(0, PAGE_SIZE)) ids.add(id);
+    const subject = `the ${name} sagas with a longer id`;
+    if (listed === null) unsearched.push(subject);
+    else if (related.length > PAGE_SIZE) unsearched.push(`${subject}, after ${PAGE_SIZE} matches`);
+    else if (listed.length >= MAX_LISTED) unsearched.push(`${subject}, after ${MAX_LISTED.toLocaleString('en')} sagas`);
+  }
+  const found = await countInBatches([...ids], request.signal, (id) => store.get(id));
+  return toSearchResult(found.filter((stored) => stored !== null).map(toSagaMatch), unsearched);
+}
+
+/** Lists the first ids in a state, or returns `null` if the store cannot list them. */
+async function listIds(store: TransactionStore, filter: BrowseQuery['filter']): Promise<string[] | null> {
+  const query = { filter, after: null, limit: MAX_LISTED };
+  const positions = (await store.browse?.(query)) ?? (await nullOnError('not-supported', browseByList(store, query)));
+  return positions?.map(([, id]) => id) ?? null;
+}
+
+function toSagaMatch(stored: TransactionHistory): SagaMatch {
+  const { id, name, state } = stored;
   return {
-    matches,
-    isComplete: true,
-    unsearched: isPartial ? ['the newer stuck sagas whose id only contains it'] : [],
+    title: `Saga ${name}, ${state}`,
+    query: { view: 'transaction', id },
+    item: { id },
+    saga: { ...toTransactionRow(toOperatorView(stored)), stack: stackOf(stored) },
   };
-}
-
-async function listStuckIds(store: TransactionStore): Promise<string[]> {
-  return (
-    (await store.browse?.({ filter: 'stuck', after: null, limit: MAX_LISTED }))?.map(([, id]) => id) ??
-    (await store.list({ stuck: true, limit: MAX_LISTED })).map(({ id }) => id)
-  );
-}
-
-/** Whether `word` occurs in `text` between separators, so that `order-1` is not found in `order-12`. */
-function containsWord(text: string, word: string): boolean {
-  return new RegExp(`(?<![\\p{L}\\p{N}])${RegExp.escape(word)}(?![\\p{L}\\p{N}])`, 'u').test(text);
 }
 
 /** Converts a transaction to a row for the page. Omits its input, output and steps, which may be private. */

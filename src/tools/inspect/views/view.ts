@@ -23,7 +23,7 @@ const READ_TIMEOUT_MS = 4500;
 /** A search starts no further scan after this time, so that it returns a partial result instead of a timeout. */
 const SCAN_MS = 2500;
 
-/** The most matches by key that one search returns for a part. */
+/** The most matches that one search returns for a part. */
 export const MAX_MATCHES = 100;
 
 /** A request for a view. */
@@ -38,23 +38,39 @@ export interface ViewRequest {
 /** The views of a part, by name. */
 export type Views = Readonly<Record<string, (request: ViewRequest) => Promise<object>>>;
 
-/** An item that a search has found: a description, and the query of its detail view. */
+/** An item that a search has found. */
 export interface Match {
   readonly title: string;
+  /** The query of the item's detail view. */
   readonly query: Readonly<Record<string, string>>;
+  /** Identifies the item in any state. With this query, the view `match` reads the item again. */
+  readonly item: Readonly<Record<string, string>>;
 }
-
-/** Whether the view `find` also matches keys, and parts of sagas' ids. */
-export const searchesKeys = (query: ViewRequest['query']): boolean => query.get('keys') === 'true';
 
 /** The result of the view `find`. */
 export interface SearchResult<Found extends Match = Match> {
-  /** The items with the wanted id or key. */
+  /** The items whose id or key contains the wanted text. */
   readonly matches: readonly Found[];
-  /** Whether all items were searched for the id. */
+  /** Whether `unsearched` is empty. */
   readonly isComplete: boolean;
-  /** Describes the items that were not searched for the key. */
+  /** Describes the items that the search left out. */
   readonly unsearched: readonly string[];
+}
+
+export function toSearchResult<Found extends Match>(
+  matches: readonly Found[],
+  unsearched: readonly string[],
+): SearchResult<Found> {
+  return { matches, isComplete: unsearched.length === 0, unsearched };
+}
+
+/**
+ * Returns a test of whether an id or key contains `wanted` between separators. So `order-1` is found in `order-1-paid`
+ * and `ann/order-1`, but not in `order-12`.
+ */
+export function createMatcher(wanted: string): (text: string | null) => boolean {
+  const pattern = new RegExp(`(?<![\\p{L}\\p{N}])${RegExp.escape(wanted)}(?![\\p{L}\\p{N}])`, 'u');
+  return (text) => text !== null && pattern.test(text);
 }
 
 /** Reads views with a concurrency limit and a timeout, so that the status page cannot overload a storage engine. */

@@ -17,10 +17,13 @@ export function untilSuspended(sagas, id, test = ({ dueInMs }) => dueInMs > 60_0
   });
 }
 
+const TOKEN = 'a-token-of-a-test';
+
 /** Reads a view of the status page, which is the only reader of stored stacks. */
 export async function readView(part, view) {
-  const inspection = inspect({ part });
-  const response = await inspection(new Request(`http://localhost/views/part/${view}`));
+  const headers = { authorization: `Bearer ${TOKEN}` };
+  const inspection = inspect({ part }, { token: TOKEN });
+  const response = await inspection(new Request(`http://localhost/views/part/${view}`, { headers }));
   const body = await response.json();
   await inspection.close();
   assert.equal(response.status, 200, `${view}: ${JSON.stringify(body)}`);
