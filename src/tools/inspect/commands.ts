@@ -75,7 +75,9 @@ export class Commands {
 
   #audit(record: CommandRecord): void {
     const { who, part, command, args, outcome, error } = record;
-    const values = Object.entries(args).map(([name, value]) => `${name}: ${truncate(String(value), MAX_LOGGED_LENGTH)}`);
+    const values = Object.entries(args).map(
+      ([name, value]) => `${name}: ${truncate(String(value), MAX_LOGGED_LENGTH)}`,
+    );
     const argsSuffix = values.length === 0 ? '' : ` (${values.join(', ')})`;
     const outcomeText = { done: 'done', failed: 'not done', unknown: 'perhaps done' }[outcome];
     const errorSuffix = error === undefined ? '' : `: ${error.message}`;

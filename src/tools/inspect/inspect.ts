@@ -27,8 +27,8 @@ export interface Inspection extends AsyncDisposable {
 
 /**
  * Creates a request handler that shows the health of a cluster as a web page and as JSON. It also answers health
- * probes, such as those of Kubernetes, and lets operators run commands. `inspect({ member })` is enough. For Node.js
- * see `openInspection` from `quorate/inspect/node`.
+ * probes, such as those of Kubernetes, and lets operators run commands. Without the option `token`, it serves only
+ * probes and metrics. For Node.js see `openInspection` from `quorate/inspect/node`.
  *
  * In the background it keeps the last 200 events, and asks each cluster member once a second which members are away.
  *
@@ -40,8 +40,9 @@ export interface Inspection extends AsyncDisposable {
  * `committing`, _compensating_ for `aborting`, and _completed_ for `committed`. A custom `TransactionStore` lists only
  * unfinished sagas, up to 1,000.
  *
- * `/views/PART/find?id=ID` returns `matches`. Add `&keys=true` to match keys too, as the page does. `isComplete` says
- * whether everything was searched for the id, and `unsearched` lists what was not searched for the key.
+ * `/views/PART/find?id=ID` returns `matches`: the items whose id or key contains `ID` between separators. `unsearched`
+ * lists what the search left out, and `isComplete` is whether that list is empty. `/views/PART/match` reads one match
+ * again, and takes the fields of its `item` as parameters.
  *
  * `/status` omits an app's sagas until this process uses `app.sagas`; `/overview` and `/status/sagas` always have them.
  *
@@ -63,14 +64,14 @@ export interface Inspection extends AsyncDisposable {
  *
  * The search reads a bounded amount:
  *
- * - Jobs, by id or `key`: the index of keys, a queue's newest 5,000 dead and 1,000 done jobs, and its retries only if
- *   the key has one.
- * - Stuck records, by id or `key`: each group's status.
- * - Dead letters, by id or `key`: a group's oldest 20,000, or about 20 MB.
- * - Sagas, by id. The oldest 1,000 stuck sagas also match a part of the id, so `order-7` finds `ann/order-7`.
+ * - Jobs: in each queue, the newest 5,000 dead and 1,000 done jobs, and the first 5,000 running, delayed and waiting
+ *   ones. Indexes always find a whole id, and the unstarted jobs of a whole key.
+ * - Records: each group's stuck records, its oldest 20,000 dead letters (or about 20 MB), and up to 1,000 records after
+ *   its position in each partition.
+ * - Sagas: 1,000 ids in each state. A whole id is always found.
  *
- * Scans stop after 20,000 jobs or 2.5 s, and each list gives at most 25 matches. The page then says that the result is
- * partial, and what it left out. To search all jobs of a queue, use `quorate jobs list --key`.
+ * Scans stop after 20,000 jobs or pending records, or after 2.5 s, and each list gives at most 25 matches. The page then
+ * says that the result is partial, and what it left out. To search all jobs of a queue, use `quorate jobs list --key`.
  *
  * The views and their actions:
  *

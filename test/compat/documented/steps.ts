@@ -31,6 +31,19 @@ export const STEPS: Steps = {
       by: "idempotencyKeys({ store: memoryStore(), owner: () => 'ann' })",
     },
   ],
+  'Give a mounted status page a `token`': [
+    {
+      programs: [
+        'examples/inspect#1',
+        'examples/inspect#3',
+        'examples/inspect-node#2',
+        'examples/inspect-node#3',
+        'examples/inspect-node#4',
+      ],
+      replace: /(= inspect\(.*\})\);/g,
+      by: '$1, { token: false });',
+    },
+  ],
   'Delete `multiStep`': [
     { programs: ['guide/errors#2', 'guide/tutorials/sharded-service'], replace: /multiStep: true,?\s+/g, by: '' },
   ],

@@ -28,7 +28,9 @@ it('`inspect` records the user, arguments, time and outcome of each command', as
   expect(records).toEqual([{ ...record, outcome: 'done' }]);
   expect([status, json]).toEqual([200, { ...record, outcome: 'done', result: { leader: 'b' } }]);
   const events = await ask(inspection, '/events', { headers: { authorization: `Bearer ${TOKEN}-2` } });
-  expect(events.json).toMatchObject([{ part: 'part', name: 'command', message: 'ann ran the command act (to: b): done' }]);
+  expect(events.json).toMatchObject([
+    { part: 'part', name: 'command', message: 'ann ran the command act (to: b): done' },
+  ]);
 });
 
 it.each([

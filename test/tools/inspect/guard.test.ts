@@ -23,7 +23,9 @@ it('rejects an unknown Host header, to prevent DNS rebinding', async () => {
 
 it('accepts a Host header that is listed in `hosts`', async () => {
   const headers = { host: 'ops.example.com' };
-  expect((await ask(inspect({ part }, { token: false, hosts: ['ops.example.com'] }), '/status', { headers })).status).toBe(200);
+  expect(
+    (await ask(inspect({ part }, { token: false, hosts: ['ops.example.com'] }), '/status', { headers })).status,
+  ).toBe(200);
 });
 
 it('answers /readyz for an unknown host but hides the failure reason', async () => {
@@ -137,7 +139,10 @@ it('redirects to the path with a trailing slash, so that relative URLs work', as
 });
 
 it('answers HEAD as GET, without a body', async () => {
-  expect(await ask(inspect({ part }, { token: false }), '/status', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' });
+  expect(await ask(inspect({ part }, { token: false }), '/status', { method: 'HEAD' })).toMatchObject({
+    status: 200,
+    text: '',
+  });
 });
 
 it('rejects a short token even if another token is valid', () => {

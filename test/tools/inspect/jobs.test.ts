@@ -87,7 +87,9 @@ describe('jobs status', () => {
       await using jobs = await openJobsReplica({ transport, journal: new MemoryJournal(), members: { a: null } });
       await jobs.member.ready();
       const parts = how === 'beside its member' ? { jobs, own: jobs.member } : { jobs };
-      await using inspection = inspect(how === 'as a promise' ? { jobs: Promise.resolve(jobs) } : parts, { token: false });
+      await using inspection = inspect(how === 'as a promise' ? { jobs: Promise.resolve(jobs) } : parts, {
+        token: false,
+      });
       await jobs.queue('mail').add(1);
       const { clusters } = (await ask(inspection, '/overview')).json;
       expect(clusters).toMatchObject([{ part: 'own' in parts ? 'own' : 'jobs.member', leader: 'a' }]);

@@ -201,7 +201,9 @@ describe.runIf(isInstalled('chromium'))('the live status page', { timeout: 90_00
     await page.goto(new URL(`?view=find&id=${stuck[1]!.key}`, page.url()).href);
     await page.click('.view .problem a');
     await page.waitForSelector('text=Show 1 other stuck record');
-    expect(await page.locator('.title:has-text("Skip") h2').allTextContents()).toEqual([`Stuck on record ${stuck[1]!.id}`]);
+    expect(await page.locator('.title:has-text("Skip") h2').allTextContents()).toEqual([
+      `Stuck on record ${stuck[1]!.id}`,
+    ]);
   });
 
   it('says why "Retry all" retried nothing, and logs each command with its arguments', async () => {
@@ -210,7 +212,9 @@ describe.runIf(isInstalled('chromium'))('the live status page', { timeout: 90_00
     const page = await visit(app, signedIn());
     expect(await confirm(page, 'Retry all')).toMatch(/^Retried 0 jobs\. Left out 1 job that someone cancelled/);
     expect(await confirm(page, 'Clear', () => page.selectOption('dialog select', 'dead'))).toBe('Removed 1 job.');
-    await page.waitForSelector('.events span:text-is("operator ran the command clear (queue: mails, state: dead): done")');
+    await page.waitForSelector(
+      '.events span:text-is("operator ran the command clear (queue: mails, state: dead): done")',
+    );
   });
 
   it('says whether the replay of one of several dead letters has worked', async () => {
@@ -228,24 +232,30 @@ describe.runIf(isInstalled('chromium'))('the live status page', { timeout: 90_00
 
   const part = { status: () => ({ count: 3 }) };
 
-  it.each(['another-token-than-that', `“${TOKEN}”`])('says that the token %s was refused, and asks again', async (token) => {
-    const page = await visit({ part }, '');
-    await page.waitForSelector('h1:text-is("This page needs a token.")');
-    await page.fill('input', token);
-    await page.keyboard.press('Enter');
-    await page.waitForSelector('h1:text-is("That token was refused.")');
-    await page.fill('input', TOKEN);
-    await page.keyboard.press('Enter');
-    await page.waitForSelector('dd:text-is("3")');
-  });
+  it.each(['another-token-than-that', `“${TOKEN}”`])(
+    'says that the token %s was refused, and asks again',
+    async (token) => {
+      const page = await visit({ part }, '');
+      await page.waitForSelector('h1:text-is("This page needs a token.")');
+      await page.fill('input', token);
+      await page.keyboard.press('Enter');
+      await page.waitForSelector('h1:text-is("That token was refused.")');
+      await page.fill('input', TOKEN);
+      await page.keyboard.press('Enter');
+      await page.waitForSelector('dd:text-is("3")');
+    },
+  );
 
-  it.each(['a+token/of+a&test==', 'a-token-with-100%'])('takes the token %s from the URL of an open page', async (token) => {
-    const page = await visit({ part }, '', token);
-    await page.waitForSelector('form.token');
-    await page.evaluate((token) => void (location.hash = `token=${token}`), token);
-    await page.waitForSelector('dd:text-is("3")');
-    expect(new URL(page.url()).hash).toBe('');
-  });
+  it.each(['a+token/of+a&test==', 'a-token-with-100%'])(
+    'takes the token %s from the URL of an open page',
+    async (token) => {
+      const page = await visit({ part }, '', token);
+      await page.waitForSelector('form.token');
+      await page.evaluate((token) => void (location.hash = `token=${token}`), token);
+      await page.waitForSelector('dd:text-is("3")');
+      expect(new URL(page.url()).hash).toBe('');
+    },
+  );
 
   it('calls the outcome of a command unknown until it answers', async () => {
     const gate = Promise.withResolvers<object>();

@@ -91,7 +91,10 @@ it('reports a membership change, but not the old ones that a restarted member re
   const cluster = await StateCluster.start(state);
   const [restarted, removed] = [...cluster.replicas.keys()].filter((id) => id !== cluster.leader!.transport.id);
   await cluster.crash(restarted!);
-  await using inspection = inspect({ member: await cluster.open(restarted!) }, { token: false, clock: cluster.clock });
+  await using inspection = inspect(
+    { member: await cluster.open(restarted!, state) },
+    { token: false, clock: cluster.clock },
+  );
   const changes = async (): Promise<string[]> => {
     await cluster.clock.run(5000);
     const events: PartEvent[] = (await ask(inspection, '/events')).json;

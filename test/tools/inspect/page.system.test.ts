@@ -235,6 +235,17 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     expect(await page.textContent('.store:has(meter)')).toBe('The store holds 9 MiB of 10 MiB in 1,200 keys');
   });
 
+  it('sends a command to its own cluster if two clusters have a member with the same id', async () => {
+    const [first, second] = [(await startMembers()).get('a')!, (await startMembers()).get('a')!];
+    const parts: string[] = [];
+    const { url } = await open({ first, second }, { token: TOKEN, onCommand: ({ part }) => void parts.push(part) });
+    const page = await visit(`${url}#token=${TOKEN}`);
+    await page.click('[aria-label="first"] [data-steer="a"]');
+    await page.click('dialog button:text-is("Snapshot")');
+    await page.click('dialog .go');
+    await expect.poll(() => parts).toEqual(['first']);
+  });
+
   it('offers `force` only after a refused removal, and only for the same member', async () => {
     const members = await startMembers();
     const leader = members.get('a')!.status().leader!;

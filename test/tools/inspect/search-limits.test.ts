@@ -64,9 +64,7 @@ describe('a search for the jobs of a key', () => {
   it('says so if a retry is beyond the scan', async () => {
     const { mail, view } = await withRetry();
     await mail.addMany(many(5001, { delayMs: 60_000 }));
-    expect((await view('jobs/find?id=k')).unsearched).toContain(
-      'the delayed jobs of mail after the first 5,000',
-    );
+    expect((await view('jobs/find?id=k')).unsearched).toContain('the delayed jobs of mail after the first 5,000');
   });
 
   it('says so if there are too many matches, and keeps equal ids of different queues', async () => {

@@ -19,9 +19,7 @@ describe('the search', () => {
     const { app, view, runSeconds } = await openIncident();
     await startOrderIncident(app);
     await runSeconds(150);
-    const results = await Promise.all(
-      ['jobs', 'streams', 'sagas'].map((part) => view(`${part}/find?id=${ORDER}`)),
-    );
+    const results = await Promise.all(['jobs', 'streams', 'sagas'].map((part) => view(`${part}/find?id=${ORDER}`)));
     expect(results.flatMap(({ matches }) => matches)).toMatchObject([
       { query: { queue: 'mails' }, job: { state: 'dead', stack } },
       { query: { queue: 'invoices' }, job: { state: 'waiting', isDelayed: true, stack } },

@@ -42,7 +42,7 @@ describe('job views', () => {
   });
 
   it('hide the input and result without a token', async () => {
-    const { app, view, runSeconds } = await openIncident({});
+    const { app, view, runSeconds } = await openIncident({ token: false, payloads: 'dead' });
     await app.jobs.queue('mail').add('private', { id: 'a' });
     app.jobs.queue('mail').work(() => 'private');
     await runSeconds(1);
@@ -146,7 +146,7 @@ describe('saga views', () => {
   });
 
   it('hide inputs and step results without a token', async () => {
-    const { app, get, runSeconds } = await openIncident({});
+    const { app, get, runSeconds } = await openIncident({ token: false, payloads: 'dead' });
     app.sagas.work([order]);
     await app.sagas.start(order, 'o', 'private');
     await runSeconds(5);
@@ -196,7 +196,7 @@ describe('stream views', () => {
     ['with its data', undefined, '7'],
     ['without its data if no token is set', {}, null],
   ])('show a stuck record %s', async (_, options, data) => {
-    const { app, view, runSeconds } = await openIncident(options);
+    const { app, view, runSeconds } = await openIncident({ token: false, ...options });
     await app.streams.stream('orders').append({ id: 'a', data: 7 });
     app.streams.stream('orders').consume('mail', () => fail());
     await runSeconds(120);

@@ -62,7 +62,11 @@ export function renderFacts(facts) {
  * @param {string | null} text - `null` if the reader may not see it
  */
 export function renderText(heading, text) {
-  const hidden = element('p', { class: 'none' }, 'Hidden by the option payloads. Without a token, that is the default.');
+  const hidden = element(
+    'p',
+    { class: 'none' },
+    'Hidden by the option payloads. Without a token, that is the default.',
+  );
   return (
     text !== '' && element('div', {}, element('h3', {}, heading), text === null ? hidden : element('pre', {}, text))
   );

@@ -247,6 +247,7 @@ function renderUnreachable(error) {
 function askForToken() {
   visible.abort();
   last = null;
+  /** @type {HTMLDialogElement} */ (byId('steer')).close();
   for (const id of ['where', 'fresh', 'find']) byId(id).replaceChildren();
   const input = element('input', { type: 'password', name: 'token', autocomplete: 'current-password', required: true });
   const form = element(

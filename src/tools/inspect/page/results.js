@@ -19,7 +19,9 @@ export function describeResult(kind, command, result, args) {
   if (result === null || result === undefined) return { text: 'Done.' };
   const show = (/** @type {unknown} */ value) => (typeof value === 'string' ? value : JSON.stringify(value));
   const isRecord = typeof result === 'object' && !Array.isArray(result);
-  const fields = isRecord ? Object.entries(result).map(([name, value]) => `${toWords(name)} ${show(value)}`) : [show(result)];
+  const fields = isRecord
+    ? Object.entries(result).map(([name, value]) => `${toWords(name)} ${show(value)}`)
+    : [show(result)];
   return { text: fields.length === 0 ? 'Done.' : `Done: ${fields.join(', ')}.` };
 }
 
@@ -33,7 +35,8 @@ function describeJobResult(command, { skipped, ...result }) {
   if (field === undefined) return null;
   const count = result[field] ?? 0;
   const jobs = (/** @type {number} */ number) => `${round(number)} ${number === 1 ? 'job' : 'jobs'}`;
-  const text = command === 'run-now-all' ? `Done. Retries that are due now: ${round(count)}.` : `${verb} ${jobs(count)}.`;
+  const text =
+    command === 'run-now-all' ? `Done. Retries that are due now: ${round(count)}.` : `${verb} ${jobs(count)}.`;
   const reason = skipped ? ` Left out ${jobs(skipped)} that someone cancelled: retry or remove each on its own.` : '';
   return { text: text + reason, isWarning: count === 0 || reason !== '' };
 }

@@ -17,10 +17,9 @@ import { capitalize, escapeId, toWords } from './words.js';
 
 /** @typedef {{ type: string, description: string, optional?: boolean, choices?: string[], min?: number, max?: number, overrides?: string }} Argument */
 
-/**
- * The command targets, keyed by the name on their button. Updated on each refresh.
- * @type {Map<string, { parts: Record<string, any>, path: string }>}
- */
+/** @typedef {{ parts: Record<string, any>, path: string }} Target */
+
+/** The command targets, by the key on their button. Updated on each refresh. @type {Map<string, Target>} */
 const targets = new Map();
 
 /** A command without an answer after this time is shown as unknown, until its answer arrives. */
@@ -52,8 +51,10 @@ export function setCommandTarget(name, parts, path) {
 export function commandMenuButton(name, parts, path) {
   const hasAny = Object.values(parts).some((part) => Object.keys(part?.commands ?? {}).length > 0);
   if (!hasAny) return null;
-  setCommandTarget(name, parts, path);
-  return element('button', { type: 'button', 'data-steer': name, 'aria-label': `Commands for ${name}` }, 'Commands');
+  const key = `${path}${Object.keys(parts)}`; // the name is not unique: two clusters may have a member with one id
+  setCommandTarget(key, parts, path);
+  const data = { 'data-steer': name, 'data-key': key };
+  return element('button', { type: 'button', ...data, 'aria-label': `Commands for ${name}` }, 'Commands');
 }
 
 /**
@@ -77,12 +78,13 @@ export function commandButton(name, command, values, label = capitalize(toWords(
 export function installCommandDialog() {
   const dialog = /** @type {HTMLDialogElement} */ (document.getElementById('steer'));
   document.addEventListener('click', ({ target }) => {
-    const { steer, command, values = '{}' } = target instanceof HTMLElement ? target.dataset : {};
-    if (steer === undefined) return;
-    if (command === undefined) showCommandList(dialog, steer);
+    const { steer, key = steer, command, values = '{}' } = target instanceof HTMLElement ? target.dataset : {};
+    const owner = targets.get(key ?? '');
+    if (steer === undefined || owner === undefined) return;
+    if (command === undefined) showCommandList(dialog, steer, owner);
     else {
       const given = { values: JSON.parse(values), label: /** @type {HTMLElement} */ (target).textContent ?? '' };
-      showCommandForm(dialog, steer, steer, command, given);
+      showCommandForm(dialog, steer, owner, steer, command, given);
     }
     dialog.showModal();
   });
@@ -93,16 +95,13 @@ export function installCommandDialog() {
  *
  * @param {HTMLDialogElement} dialog
  * @param {string} name
+ * @param {Target} target
  */
-function showCommandList(dialog, name) {
-  const target = targets.get(name);
-  const { parts = {} } = target ?? {};
-  const items = Object.entries(parts).flatMap(([part, { commands = {} }]) =>
+function showCommandList(dialog, name, target) {
+  const items = Object.entries(target.parts).flatMap(([part, { commands = {} }]) =>
     Object.entries(/** @type {Record<string, Command>} */ (commands)).map(([command, definition]) => {
       const button = element('button', { type: 'button' }, capitalize(toWords(command)));
-      button.addEventListener('click', () =>
-        showCommandForm(dialog, name, part, command, undefined, target),
-      );
+      button.addEventListener('click', () => showCommandForm(dialog, name, target, part, command));
       return element('li', {}, button, element('small', {}, definition.description));
     }),
   );
@@ -120,16 +119,17 @@ function showCommandList(dialog, name) {
  *
  * @param {HTMLDialogElement} dialog
  * @param {string} name
+ * @param {Target} target
  * @param {string} part
  * @param {string} command
  * @param {{ values: Record<string, string>, label: string }} [given] - set if a button has opened this command directly
  */
-function showCommandForm(dialog, name, part, command, given, target = targets.get(name)) {
-  const { parts = {}, path = '' } = target ?? {};
+function showCommandForm(dialog, name, target, part, command, given) {
+  const { parts, path } = target;
   const { description, args } = /** @type {Command} */ (parts[part].commands[command]);
   const actionLabel = given?.label ?? capitalize(toWords(command));
   const back = element('button', { type: 'button' }, given ? 'Close' : 'Back');
-  back.addEventListener('click', () => (given ? dialog.close() : showCommandList(dialog, name)));
+  back.addEventListener('click', () => (given ? dialog.close() : showCommandList(dialog, name, target)));
   const submit = element('button', { type: 'submit', class: 'go' }, actionLabel);
   const result = element('p', { role: 'status' });
   const report = (/** @type {string | null} */ outcome, /** @type {string} */ text, isWarning = false) => {

@@ -221,7 +221,8 @@ export function renderGroup(status, { route, button }) {
       ? element(
           'p',
           {},
-          stuck.length === 0 && `The group reports no error for offset ${route['offset']} of partition ${route['partition']}. `,
+          stuck.length === 0 &&
+            `The group reports no error for offset ${route['offset']} of partition ${route['partition']}. `,
           status.omittedStuck > 0 && link(whole, `Show ${plural(status.omittedStuck, 'other stuck record')}`),
         )
       : renderMore(status.omittedStuck),

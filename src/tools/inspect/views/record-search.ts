@@ -59,21 +59,32 @@ export async function findRecords(streams: Streams, request: ViewRequest): Promi
   return toSearchResult([...search.found.values()], search.unsearched);
 }
 
-/** Reads the state of the record at one position. @throws QuorateError with code `too-large` if it is unknown */
+/**
+ * Reads the state of the record at one position.
+ *
+ * @throws QuorateError with code `not-found`; `too-large` if the group has too many dead letters to tell
+ */
 export async function readRecordMatch(stream: Stream, group: Group, request: ViewRequest): Promise<RecordMatch> {
   const { query, signal } = request;
   const at = { partition: Number(parameter(query, 'partition')), offset: Number(parameter(query, 'offset')) };
-  const search = new RecordSearch(({ partition, offset }) => partition === at.partition && offset === at.offset, request);
+  const search = new RecordSearch(
+    ({ partition, offset }) => partition === at.partition && offset === at.offset,
+    request,
+  );
   // A consumer writes a dead letter before it moves on, so the position must be read first.
   const status = await group.status({ signal });
+  const progress = status.partitions.find(({ partition }) => partition === at.partition);
+  if (progress === undefined || !(at.offset >= 0 && at.offset < progress.end))
+    throw new QuorateError('not-found', `${stream.name} has no offset ${at.offset} in partition ${at.partition}`);
   await search.addStuck(stream, status);
   await search.addDeadLetters(stream, status);
   const [match] = search.found.values();
   if (match !== undefined) return match;
   const [gap] = search.unsearched;
   if (gap !== undefined) throw new QuorateError('too-large', `the record may be among ${gap}; page through them`);
-  const position = status.partitions.find(({ partition }) => partition === at.partition)?.offset ?? 0;
-  return position > at.offset ? { ...describe('Record', status, at), consumed: at } : toPendingMatch(status, at);
+  return (progress.offset ?? 0) > at.offset
+    ? { ...describe('Record', status, at), consumed: at }
+    : toPendingMatch(status, at);
 }
 
 /** One search through groups. */

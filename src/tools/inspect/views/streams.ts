@@ -101,7 +101,10 @@ async function readDeadLetter(streams: Streams, request: ViewRequest): Promise<D
   if (letter !== null) return { stack: '', ...letter, ...(payloads === 'none' ? HIDDEN : toRecordContent(letter)) };
   const subject = `${group.name} of ${stream.name}`;
   if (isComplete) throw new QuorateError('not-found', `${subject} has no dead letter ${id}; it may have been replayed`);
-  throw new QuorateError('too-large', `${id} is not among the oldest dead letters of ${subject}; open it from their list`);
+  throw new QuorateError(
+    'too-large',
+    `${id} is not among the oldest dead letters of ${subject}; open it from their list`,
+  );
 }
 
 function toRecordContent({

@@ -90,7 +90,7 @@ export class ViewReader {
         `the part has no view ${name}; it has ${Object.keys(views).join(', ') || 'none'}`,
       );
     if (this.#readsInFlight >= MAX_READS) throw new OverloadedError('the number of views being read', MAX_READS);
-    const timeoutOptions = { clock: this.#clock, timeoutMs: READ_TIMEOUT_MS, what: `the view ${name}` };
+    const timeoutOptions = { clock: this.#clock, timeoutMs: READ_TIMEOUT_MS, what: 'the engine' };
     const lateAt = this.#clock.now() + SCAN_MS;
     const isLate = (): boolean => this.#clock.now() >= lateAt;
     return withTimeout(timeoutOptions, (signal) => {
