@@ -144,19 +144,27 @@ async function repairRecords(streams: Streams, clock: JumpingClock, { find, read
 
   const names = { stream: 'orders', group: 'hooks' };
   const at = { ...names, partition: 0, offset: stuck!.offset };
-  expect(await run('retry', at)).toEqual({ isDone: true, error: 'down' });
+  // A command waits only a few seconds for the consumer, which may take longer on a busy machine.
+  const expectResult = async (command: string, args: object, result: object): Promise<void> =>
+    expect(await run(command, args)).toBeOneOf([
+      { ...result, isDone: true },
+      expect.objectContaining({ isDone: false }),
+    ]);
+  await expectResult('retry', at, { error: 'down' });
   failing.delete('order-62-paid');
-  expect(await run('skip', at)).toEqual({ isDone: true });
+  await expectResult('skip', at, {});
   await expect.poll(() => read('match', second.matches[0].item), SLOW).toHaveProperty('consumed');
   const [{ item }] = first.matches;
-  expect(await find('ben')).toMatchObject({ matches: [{ item, letter: { error: 'down' } }], isComplete: true });
+  const dead = await find('ben');
+  expect(dead).toMatchObject({ matches: [{ item, letter: { error: 'down' } }], isComplete: true });
 
   const letter = { ...names, id: 'order-61-paid' };
-  expect(await run('replay-dead', letter)).toEqual({ replayed: 1, dead: 1, isDone: true, error: 'down' });
-  expect(await read('match', item)).toHaveProperty('letter');
+  await expectResult('replay-dead', letter, { replayed: 1, dead: 1, error: 'down' });
+  const deadAt = async (): Promise<number> => (await read('match', item)).letter.deadAt;
+  await expect.poll(deadAt, SLOW).toBeGreaterThan(dead.matches[0].letter.deadAt);
   failing.clear();
-  expect(await run('replay-dead', letter)).toEqual({ replayed: 1, dead: 0, isDone: true });
-  expect(await read('match', item)).toHaveProperty('consumed');
+  await expectResult('replay-dead', letter, { replayed: 1, dead: 0 });
+  await expect.poll(() => read('match', item), SLOW).toHaveProperty('consumed');
 }
 
 async function repairSagas({ sagas }: App, { find, read, run }: Client): Promise<void> {

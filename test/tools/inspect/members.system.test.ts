@@ -171,7 +171,7 @@ it('shows the last events of the other members', async () => {
 const event = { id: 1, at: '2026-01-01T00:00:00.000Z', part: 'member', name: 'snapshot', message: 'done' };
 
 it.each([
-  ['none, as older versions do', undefined, 0],
+  ['none', undefined, 0],
   ['malformed events', [null, { ...event, at: 'now' }, { ...event, message: 1 }, event], 1],
   ['too many', Array.from({ length: SHARED_EVENTS + 1 }, () => event), SHARED_EVENTS],
 ])('`readEvents` returns only valid events when a member sends %s', (_, sent, count) => {

@@ -194,9 +194,9 @@ describe('stream views', () => {
 
   it.each([
     ['with its data', undefined, '7'],
-    ['without its data if no token is set', {}, null],
+    ['without its data if no token is set', { token: false } as const, null],
   ])('show a stuck record %s', async (_, options, data) => {
-    const { app, view, runSeconds } = await openIncident({ token: false, ...options });
+    const { app, view, runSeconds } = await openIncident(options);
     await app.streams.stream('orders').append({ id: 'a', data: 7 });
     app.streams.stream('orders').consume('mail', () => fail());
     await runSeconds(120);
