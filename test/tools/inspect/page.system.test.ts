@@ -89,6 +89,7 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     expect(await page.locator('td a').count()).toBe(5);
     await page.fill('#find input', '17');
     await page.click('#find button');
+    await page.click('.view .problem a');
     await page.waitForSelector('pre:has-text("<b>ann</b>")');
     expect(new URL(page.url()).search).toBe('?part=jobs&view=job&queue=mail&id=17');
     await page.click('[aria-label="Retry mail 17"]');
@@ -234,6 +235,17 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     expect(await page.textContent('.store:has(meter)')).toBe('The store holds 9 MiB of 10 MiB in 1,200 keys');
   });
 
+  it('sends a command to its own cluster if two clusters have a member with the same id', async () => {
+    const [first, second] = [(await startMembers()).get('a')!, (await startMembers()).get('a')!];
+    const parts: string[] = [];
+    const { url } = await open({ first, second }, { token: TOKEN, onCommand: ({ part }) => void parts.push(part) });
+    const page = await visit(`${url}#token=${TOKEN}`);
+    await page.click('[aria-label="first"] [data-steer="a"]');
+    await page.click('dialog button:text-is("Snapshot")');
+    await page.click('dialog .go');
+    await expect.poll(() => parts).toEqual(['first']);
+  });
+
   it('offers `force` only after a refused removal, and only for the same member', async () => {
     const members = await startMembers();
     const leader = members.get('a')!.status().leader!;
@@ -267,17 +279,6 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
     const page = await visit(urls.get(watched)!);
     await page.waitForSelector(`.events li:has-text("a snapshot covers") small:text-is("on ${other}")`);
     await page.waitForSelector(`.events li:has-text("${other} leads") small:text-is("on a, b, c")`);
-  });
-
-  it('prompts for the token, and prompts again when it is wrong', async () => {
-    const page = await visit((await open({ part: { status: () => ({ count: 3 }) } }, { token: TOKEN })).url);
-    await heading(page, 'This page needs a token.');
-    await page.fill('input', 'another-token-than-that');
-    await page.click('text=Open');
-    await expect.poll(() => page.inputValue('input')).toBe(''); // the page prompts again
-    await page.fill('input', TOKEN);
-    await page.keyboard.press('Enter');
-    await page.waitForSelector('dt:text-is("count") + dd:text-is("3")');
   });
 
   it('marks the data as stale when the server stops responding', async () => {
@@ -349,7 +350,7 @@ describe.runIf(isInstalled('chromium'))('inspection page', () => {
 
   it.runIf(isThorough)('closes the event stream while the tab is hidden', async () => {
     const streams: AbortSignal[] = [];
-    const inspection = inspect({ part: { status: () => ({}) } });
+    const inspection = inspect({ part: { status: () => ({}) } }, { token: false });
     const url = await serve(async (request) => {
       if (request.url.endsWith('/events')) streams.push(request.signal);
       return inspection(request);

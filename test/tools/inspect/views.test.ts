@@ -42,7 +42,7 @@ describe('job views', () => {
   });
 
   it('hide the input and result without a token', async () => {
-    const { app, view, runSeconds } = await openIncident({});
+    const { app, view, runSeconds } = await openIncident({ token: false, payloads: 'dead' });
     await app.jobs.queue('mail').add('private', { id: 'a' });
     app.jobs.queue('mail').work(() => 'private');
     await runSeconds(1);
@@ -146,7 +146,7 @@ describe('saga views', () => {
   });
 
   it('hide inputs and step results without a token', async () => {
-    const { app, get, runSeconds } = await openIncident({});
+    const { app, get, runSeconds } = await openIncident({ token: false, payloads: 'dead' });
     app.sagas.work([order]);
     await app.sagas.start(order, 'o', 'private');
     await runSeconds(5);
@@ -167,7 +167,7 @@ describe('saga views', () => {
   it('list only unfinished sagas of a custom store', async () => {
     const { store, coordinator, clock } = await waitingSagas();
     Object.assign(store, { browse: undefined });
-    await using inspection = inspect({ sagas: coordinator }, { clock });
+    await using inspection = inspect({ sagas: coordinator }, { token: false, clock });
     const list = async (state: string) => (await ask(inspection, `/views/sagas/transactions?state=${state}`)).json;
     expect(await list('aborting')).toMatchObject({ transactions: [{ id: 'refund-7' }] });
     expect(await list('aborted')).toMatchObject({ error: { code: 'not-supported' } });
@@ -194,7 +194,7 @@ describe('stream views', () => {
 
   it.each([
     ['with its data', undefined, '7'],
-    ['without its data if no token is set', {}, null],
+    ['without its data if no token is set', { token: false } as const, null],
   ])('show a stuck record %s', async (_, options, data) => {
     const { app, view, runSeconds } = await openIncident(options);
     await app.streams.stream('orders').append({ id: 'a', data: 7 });
@@ -230,7 +230,7 @@ it('finished view requests do not count towards the concurrency limit', async ()
 it('view requests beyond 16 are rejected as `overloaded` while the engine hangs', async () => {
   const scene = new QueuesFixture();
   scene.before = () => new Promise(() => {});
-  const inspection = inspect({ jobs: scene.jobs }, { clock: scene.clock });
+  const inspection = inspect({ jobs: scene.jobs }, { token: false, clock: scene.clock });
   onTestFinished(() => inspection.close());
   const replies = Promise.all(Array.from({ length: 17 }, () => ask(inspection, '/views/jobs/find?id=1')));
   const codes = (await scene.within(5000, replies)).map(({ json }) => json.error.code);

@@ -10,8 +10,8 @@ import { capitalize } from './words.js';
  * A search result, as the page shows it.
  *
  * @typedef {object} Finding
- * @property {string} noun - such as `Job in mail`
- * @property {string} id
+ * @property {string} noun - such as `job in mail`
+ * @property {string} [id] - absent if it was not read again
  * @property {string} state
  * @property {boolean} isProblem
  * @property {readonly (string | false)[]} facts
@@ -105,7 +105,7 @@ export function renderPage(route, table, next) {
   return element(
     'div',
     {},
-    table || element('p', { class: 'none' }, 'There are none.'),
+    table || element('p', { class: 'none' }, links.some(Boolean) ? 'There are none on this page.' : 'There are none.'),
     element('nav', { 'aria-label': 'Pages' }, links),
   );
 }
