@@ -39,14 +39,8 @@ export type {
 } from '../services/transaction/coordinator/saga.ts';
 export type { SagaEvent, SagaSelectOptions } from '../services/transaction/coordinator/select.ts';
 export type { DecisionStore } from '../services/transaction/decision.ts';
-export { BranchFence, Fence } from '../services/transaction/fence.ts';
-export type {
-  BranchFenceOptions,
-  FenceAnswer,
-  FencedOperation,
-  FenceOptions,
-  FenceVerdict,
-} from '../services/transaction/fence.ts';
+export { BranchFence } from '../services/transaction/fence.ts';
+export type { BranchFenceOptions, FenceAnswer, FencedOperation, FenceVerdict } from '../services/transaction/fence.ts';
 export { HeldBranches, type HeldOptions } from '../services/transaction/held/branches.ts';
 export { publishedPauses, type FailureOptions, type Pauses } from '../services/transaction/messages/failures.ts';
 export { HalfMessages } from '../services/transaction/messages/half-messages.ts';

@@ -124,7 +124,16 @@ const services: Record<string, HandlerService> = {
       const inbox = new Inbox(openDatabase());
       await inbox.createTable();
       const broker = new MockAmqp();
-      const options = { queue: 'q', inbox, backoffMs: 10, drainMs, clock, log, onError };
+      const options = {
+        queue: 'q',
+        deadLetters: 'reject' as const,
+        inbox,
+        backoffMs: 10,
+        drainMs,
+        clock,
+        log,
+        onError,
+      };
       const consumer = consumeRabbitMq(
         async () => broker,
         options,

@@ -5,13 +5,18 @@ import { loans } from './values/arguments.ts';
 import { EXCEPT } from './values/in-memory.ts';
 import { memoryRows } from './values/memory-rows.ts';
 import { testLoans, testTrips } from './values/rule.ts';
-import { tableTrips, testStoredBytes } from './values/services.ts';
+import { BODY_EXCEPTIONS, tableTrips, testStoredBytes } from './values/services.ts';
 
 describe('values in memory', () => {
   testTrips(memoryRows, EXCEPT);
   testStoredBytes(memoryStore);
 });
 
-onSqlite('values', (host) => testTrips(tableTrips(() => host.database)));
+onSqlite('values', (host) =>
+  testTrips(
+    tableTrips(() => host.database),
+    BODY_EXCEPTIONS,
+  ),
+);
 
 describe('an argument', () => testLoans(loans));

@@ -294,7 +294,7 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'no-permission': REFUSED, // The database user lacks a permission. Grant it.
   'not-in-doubt': REFUSED, // The transaction is not in doubt here. Check the id and the node.
   'not-prepared': REFUSED, // The database has no such prepared branch. `prepared()` lists them.
-  'not-received': withUnknownOutcome(BUSY), // The receiver responded with an error status. The request is retried.
+  'not-received': withUnknownOutcome(BUSY), // The receiver responded with an error status or a redirect. The request is retried.
   'prepare-disabled': REFUSED, // Prepared transactions are disabled in PostgreSQL. Raise `max_prepared_transactions`.
   'relay-conflict': WRONG_CALL, // Two relays of the same outbox have different destinations. Keep one, and fan out through a stream.
   'row-changed': REFUSED, // Another writer changed a row that must be rolled back. Repair it manually.

@@ -91,6 +91,12 @@ export async function checkFormatIn(dialect: SqlDialect, query: Query, schema: r
   throw new QuorateError('unknown-format', `${problem}; ${remedy}`);
 }
 
+/** Whether quorate has created a table. A table from a user's migration is not recorded. */
+export async function isRecordedTable(dialect: SqlDialect, query: Query, table: string): Promise<boolean> {
+  if (!/^(\w+\.)?\w+$/.test(table)) return false;
+  return (await checkFormatIn(dialect, query, [`CREATE TABLE IF NOT EXISTS ${table} ()`])).length > 0;
+}
+
 /** Runs `select`. Returns no rows if the table is missing, or the user may not read it. */
 async function readIfAllowed(
   dialect: SqlDialect,

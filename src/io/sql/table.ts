@@ -4,10 +4,10 @@ import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/opti
 import { autocommitWrite } from './autocommit.ts';
 import type { Database, SqlDialect } from './database.ts';
 import { checkFormat, locateTable, prepareTables } from './format.ts';
-import { ambiguousTableError, APP_SCHEMA, qualifyTables } from './locate.ts';
+import { ambiguousTableError, APP_SCHEMA, locate, qualifyTables } from './locate.ts';
 import { withOwnTurns } from './sqlite-turns.ts';
-import { changedRows } from './query.ts';
-import { statement } from './statement.ts';
+import { changedRows, rowsOf, type DriverQuery, type Query } from './query.ts';
+import { statement, type Statement } from './statement.ts';
 
 /** The types of columns, which databases name differently. */
 export interface ColumnTypes {
@@ -101,6 +101,9 @@ export function inAppSchema(database: Database, name: string): string {
   return checkDatabase(database).qualifier && !name.includes('.') ? database.qualifier + name : name;
 }
 
+/** Stands for a table's schema before its name, in the text for {@link SqlTable.statement}. */
+export const OWN_SCHEMA = '{schema}';
+
 /** One of quorate's tables in the user's database. */
 export class SqlTable {
   readonly database: Database;
@@ -111,6 +114,8 @@ export class SqlTable {
   readonly schema: readonly string[];
   /** Whether the table may be replaced with an empty one if it is lost. */
   isDisposable = false;
+  /** The prefix that replaces {@link OWN_SCHEMA}; `null` until the table has been located. */
+  #qualifier: string | null;
   #isChecked = false;
   #check: { readonly done: Promise<unknown>; readonly sharedUntil: number } | null = null;
 
@@ -129,6 +134,7 @@ export class SqlTable {
     checkTable('table', typeof name === 'string' ? name.replace(QUALIFIER, '') : name);
     this.name = this.#givenName = name;
     const { dialect } = database;
+    this.#qualifier = dialect === 'sqlite' || name.includes('.') ? '' : null;
     const index = `${name.slice(name.indexOf('.') + 1)}_${indexed}`;
     const definitions = [...columns(columnTypes[dialect])];
     if (indexed === 'created') definitions.push(`created ${CREATED_TYPE[dialect]} NOT NULL DEFAULT CURRENT_TIMESTAMP`);
@@ -152,7 +158,34 @@ export class SqlTable {
     if (isOffPath && !isDisposable) throw ambiguousTableError(name, [APP_SCHEMA], 'that is not on the search path');
     await prepareTables(database, qualifyTables(schema, qualifier), undefined, isDisposable);
     if (isOffPath) this.name = qualifier + name;
+    this.#qualifier ??= isOffPath ? '' : qualifier;
     this.#isChecked = true;
+  }
+
+  /**
+   * Returns the table's name with its schema. The schema is found once, by `create` or on the first connection that is
+   * used, so a later `SET search_path` or `USE` cannot select another copy of the table.
+   *
+   * @throws QuorateError with code `invalid-option` if the user must name the schema
+   */
+  async qualifiedName(query: DriverQuery): Promise<string> {
+    if (this.#qualifier === null) {
+      const read: Query = async (text, values = []) => rowsOf(await query(text, [...values]));
+      const { qualifier } = await locate(this.database, read, this.name);
+      this.#qualifier ??= qualifier;
+    }
+    return this.#qualifier + this.name;
+  }
+
+  /** Prepares a statement in which {@link OWN_SCHEMA} becomes the schema of {@link qualifiedName}. */
+  statement(text: string): Statement {
+    let prepared: Statement | undefined;
+    const run: Statement = (query, ...values) => {
+      if (this.#qualifier === null) return this.qualifiedName(query).then(() => run(query, ...values));
+      prepared ??= statement(this.database.dialect, text.replaceAll(OWN_SCHEMA, this.#qualifier));
+      return prepared(query, ...values);
+    };
+    return run;
   }
 
   /**
@@ -183,17 +216,18 @@ export class SqlTable {
     checkNumber('limit', limit, { min: 1 });
     await this.checkFormat();
     const { dialect } = this.database;
+    const table = OWN_SCHEMA + this.name;
     const filter = `${IS_OLD[dialect]} AND ${condition}`;
     if (dialect === 'mysql') {
       return autocommitWrite(this.database, async (query) => {
-        const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${filter} LIMIT ${limit}`);
+        const remove = this.statement(`DELETE FROM ${table} WHERE ${filter} LIMIT ${limit}`);
         return changedRows(dialect, query, await remove(query, olderThanMs));
       });
     }
     const rowId = dialect === 'postgres' ? 'ctid' : 'rowid';
     // Use an array in PostgreSQL: IN might rerun the subquery for each row, and delete more than `limit`.
-    const isSelected = `${rowId} ${dialect === 'postgres' ? '= ANY(ARRAY(' : 'IN (('}SELECT ${rowId} FROM ${this.name} WHERE ${filter} LIMIT ${limit}))`;
-    const remove = statement(dialect, `DELETE FROM ${this.name} WHERE ${isSelected} RETURNING 1 AS deleted`);
+    const isSelected = `${rowId} ${dialect === 'postgres' ? '= ANY(ARRAY(' : 'IN (('}SELECT ${rowId} FROM ${table} WHERE ${filter} LIMIT ${limit}))`;
+    const remove = this.statement(`DELETE FROM ${table} WHERE ${isSelected} RETURNING 1 AS deleted`);
     return (await this.database.connection((query) => remove(query, olderThanMs))).length;
   }
 }

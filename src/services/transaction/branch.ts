@@ -4,6 +4,7 @@
  * branch is treated as a custom branch unless noted otherwise.
  */
 import { sharedWeakMap, sharedWeakSet } from '../../base/core/copies.ts';
+import { QuorateError } from '../../base/core/errors.ts';
 import type { Query } from '../../io/sql/query.ts';
 import type { BranchFence } from './fence.ts';
 
@@ -67,6 +68,15 @@ export const preparedBranches = /* @__PURE__ */ sharedWeakSet<object>('preparedB
 
 /** Contexts of `run` calls for which the coordinator knows that no earlier call took effect. */
 export const firstCalls = /* @__PURE__ */ sharedWeakSet<BranchContext>('firstCalls');
+
+/** The error for one of {@link firstCalls} that finds its work done, which an earlier transaction must have done. */
+export function reusedIdError({ transaction, branch }: BranchContext): QuorateError {
+  const remedy = 'choose a new id, or clean rows of the fence once they are older than keepMs';
+  return new QuorateError(
+    'id-reused',
+    `the fence has step ${branch} of an earlier transaction ${transaction}; ${remedy}`,
+  );
+}
 
 /**
  * Contexts of `cancel` calls for which the coordinator knows that `run` was recorded in the fence table, which

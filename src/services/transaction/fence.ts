@@ -3,16 +3,16 @@
  * first inserts the row of the operation that it undoes, which blocks that operation. The `inserted_by` column tells
  * the two cases apart.
  */
+import { checkStorable, parseStored, stringifyStored } from '../../base/codec/stored-json.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
-import { InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
-import { encodeJson } from '../../base/core/json-loss.ts';
-import { reasonOf } from '../../base/core/reason.ts';
+import { isQuorateError } from '../../base/core/errors.ts';
 import type { Database } from '../../io/sql/database.ts';
 import { classifySqlError } from '../../io/sql/errors.ts';
 import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.ts';
-import { statement, type Statement } from '../../io/sql/statement.ts';
-import { checkName, inAppSchema, SqlTable, readTableOption } from '../../io/sql/table.ts';
-import { stringifyValue, valueOf, type StoredValue } from './stored-value.ts';
+import type { Statement } from '../../io/sql/statement.ts';
+import { checkName, inAppSchema, OWN_SCHEMA, SqlTable, readTableOption } from '../../io/sql/table.ts';
+import { checkJsonWithBigints } from '../../traffic/rpc/json.ts';
+import { storedValue, valueOf, type StoredValue } from './stored-value.ts';
 
 /**
  * Identifies an operation of a branch, which the fence lets happen at most once. Each name has at most 128 characters.
@@ -91,21 +91,19 @@ export class BranchFence {
       `result ${types.text}`,
       'PRIMARY KEY (transaction_id, branch, operation)',
     ]);
+    const table = OWN_SCHEMA + this.#table.name;
     const matchesOperation = 'transaction_id = $1 AND branch = $2 AND operation = $3';
     // MySQL reports an existing row only by an error, which does not abort the transaction.
     const onConflict = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING';
     const returning = dialect === 'mysql' ? '' : ' RETURNING 1 AS inserted';
     const columns = 'transaction_id, branch, operation, inserted_by, result';
-    const insert = `INSERT INTO ${this.#table.name} (${columns}) VALUES ($1, $2, $3, $4, $5)${onConflict}`;
-    this.#insert = statement(dialect, `${insert}${returning}`);
-    this.#insertWithoutReturning = dialect === 'sqlite' ? statement(dialect, insert) : this.#insert;
+    const insert = `INSERT INTO ${table} (${columns}) VALUES ($1, $2, $3, $4, $5)${onConflict}`;
+    this.#insert = this.#table.statement(`${insert}${returning}`);
+    this.#insertWithoutReturning = dialect === 'sqlite' ? this.#table.statement(insert) : this.#insert;
     // A plain SELECT of MySQL may not see what was committed since the transaction began.
     const lock = dialect === 'mysql' ? ' LOCK IN SHARE MODE' : '';
-    this.#select = statement(
-      dialect,
-      `SELECT inserted_by, result FROM ${this.#table.name} WHERE ${matchesOperation}${lock}`,
-    );
-    this.#updateResult = statement(dialect, `UPDATE ${this.#table.name} SET result = $4 WHERE ${matchesOperation}`);
+    this.#select = this.#table.statement(`SELECT inserted_by, result FROM ${table} WHERE ${matchesOperation}${lock}`);
+    this.#updateResult = this.#table.statement(`UPDATE ${table} SET result = $4 WHERE ${matchesOperation}`);
   }
 
   /** The statements that create the table, for your own migrations. */
@@ -116,6 +114,11 @@ export class BranchFence {
   /** The name of the fence's table. @internal */
   get table(): string {
     return this.#table.name;
+  }
+
+  /** The table, for statements on it. @internal */
+  get sqlTable(): SqlTable {
+    return this.#table;
   }
 
   /** Creates the fence's table if it is missing. */
@@ -129,8 +132,9 @@ export class BranchFence {
    * happened.
    *
    * @param work - does the work, using the function that it gets to run statements. Its result is stored as JSON, with
-   * any bigints, and repeated calls return that result
+   * any dates and bigints, and repeated calls return that result
    * @throws whatever `work` throws
+   * @throws QuorateError with code `not-encodable` if JSON would empty or change the result. The work is rolled back
    * @throws InvalidOptionError; QuorateError with code `missing-table` if the fence's table does not exist; the same
    * errors as {@link Database.transaction}
    */
@@ -170,8 +174,7 @@ export class BranchFence {
     const verdict = await this.#enter(query, operation, this.#insertWithoutReturning, predicted);
     if (verdict === 'first') {
       const result = await work(query);
-      const target = { label: `a result in ${this.table}`, owner: this.database.warnOnce, isTyped: true };
-      const text = encodeJson(result, target, encodeResult);
+      const text = encodeResult(result);
       if (text !== predicted) await this.#updateResult(query, ...rowKey, text);
       this.#predictedResult = text !== null && text.length > MAX_PREDICTED_LENGTH ? null : text;
       return { verdict, result };
@@ -262,8 +265,8 @@ export class BranchFence {
   /** Lists the operations of a transaction that have committed. Does not wait for open operations. @internal */
   async doneIn(transaction: string): Promise<FencedOperation[]> {
     await this.#table.checkFormat();
-    const text = `SELECT branch, operation FROM ${this.table} WHERE transaction_id = $1 AND inserted_by = operation`;
-    const rows = await this.database.connection((query) => statement(this.database.dialect, text)(query, transaction));
+    const text = `SELECT branch, operation FROM ${OWN_SCHEMA}${this.table} WHERE transaction_id = $1 AND inserted_by = operation`;
+    const rows = await this.database.connection((query) => this.#table.statement(text)(query, transaction));
     return rows.map((row) => ({ transaction, branch: String(row['branch']), operation: String(row['operation']) }));
   }
 
@@ -277,32 +280,23 @@ export class BranchFence {
   }
 }
 
-/** @deprecated use {@link BranchFence}, which is the same class: `quorate/coordination` has another `Fence` */
-export const Fence = BranchFence;
-/** @deprecated use {@link BranchFence} */
-export type Fence = BranchFence;
-/** @deprecated use {@link BranchFenceOptions} */
-export type FenceOptions = BranchFenceOptions;
-
 /** Precedes a result that is stored as a {@link StoredValue}. No JSON begins with it. */
 const WITH_BIGINTS = 'bigints:';
 
 function decodeResult(text: string): unknown {
-  if (!text.startsWith(WITH_BIGINTS)) return JSON.parse(text);
+  if (!text.startsWith(WITH_BIGINTS)) return parseStored(text);
   return valueOf(JSON.parse(text.slice(WITH_BIGINTS.length)) as StoredValue);
 }
 
-/** @throws InvalidOptionError, so that the work is not repeated for a result that can never be stored */
+/** @throws QuorateError with code `not-encodable` if a repeated call would get a different value */
 function encodeResult(result: unknown): string | null {
+  if (result === undefined) return null;
+  checkJsonWithBigints({ result });
+  checkStorable('the result of the work', result);
   try {
-    return JSON.stringify(result) ?? null;
+    return stringifyStored(result);
   } catch {
-    // The result may contain a bigint.
-  }
-  try {
-    return WITH_BIGINTS + stringifyValue(result);
-  } catch (error) {
-    throw new InvalidOptionError('the result of the work', result, `data that JSON can hold (${reasonOf(error)})`);
+    return WITH_BIGINTS + JSON.stringify(storedValue(result, true));
   }
 }
 

@@ -53,7 +53,6 @@ export default {
     rows: {
       AtBranches: { make: (more) => new AtBranches(sqlite(), more) },
       BranchFence: { make: (more) => new BranchFence(sqlite(), more) },
-      Fence: { make: 'the same class as BranchFence' },
       Coordinator: {
         make: (more) => new Coordinator(sagas(more)),
         fails: 'tried by openCoordinator',

@@ -165,6 +165,10 @@ function asRefusal(error: unknown): never {
   throw error instanceof TypeError && !isQuorateError(error) ? new t.FinalError(error.message) : error;
 }
 
+/** Other systems read a body, so it is sent as plain JSON: a `Date` becomes its ISO string, and methods are dropped. */
+const SENT_AS_JSON = ['Date', 'URL', 'class instance', 'object with toJSON'];
+export const BODY_EXCEPTIONS = { 'Outbox: a body': SENT_AS_JSON, 'Notifications: a body': SENT_AS_JSON };
+
 export const tableTrips = (open: () => t.Database): Trips => ({
   async 'Inbox BranchFence: a result, at the first call and at a repeat'(trip) {
     const inbox = await withTable(new t.Inbox(open()));

@@ -77,7 +77,8 @@ it.each([
   ['no-permission', { errno: 1142 }],
   ['missing-table', { code: '42P01' }],
 ])('`BranchFence.enter` rejects with %s when an ORM query fails with %o', async (code, fields) => {
-  const fence = new BranchFence(new Database({ dialect: 'postgres', connect: () => expect.unreachable() }));
+  const database = new Database({ dialect: 'postgres', connect: () => expect.unreachable() });
+  const fence = new BranchFence(database, { table: 'shop.fence' });
   const query = () => Promise.reject(wrapInOrmError(error(fields, 'the words of the database')));
   await expect(fence.enter(query, { transaction: 't1', branch: 'a', operation: 'run' })).rejects.toMatchObject({
     code,

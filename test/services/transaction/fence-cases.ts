@@ -160,6 +160,23 @@ export function fenceCases(fixture: DatabaseFixture): void {
     expect(new Set(await fence.doneIn(transaction))).toEqual(new Set(operations));
   });
 
+  it.each([[new Date(5)], [{ at: new Date(5), text: new Date(5).toISOString() }], [{ at: [new Date(5)], cents: 5n }]])(
+    'returns the dates of a stored result as dates: %#',
+    async (result) => {
+      const operation = newTry();
+      await fence.run(operation, () => result);
+      expect(await fence.run(operation, () => null)).toEqual({ verdict: 'repeated', result });
+    },
+  );
+
+  it('rolls back work whose result JSON would change', async () => {
+    for (const part of [new URL('https://shop.example'), new Date(NaN), Uint8Array.of(1), new Set([1n])]) {
+      const running = fence.run(newTry(), async (query) => ({ ...(await write('changed')(query)), part }));
+      await expect(running).rejects.toMatchObject({ code: 'not-encodable', outcome: 'failed' });
+    }
+    expect(await count('changed')).toBe(0);
+  });
+
   it('explains how to create the fence table when it is missing', async () => {
     const without = new BranchFence(fixture.database, { table: 'nowhere' });
     await expect(without.run(newTry(), () => null)).rejects.toMatchObject({

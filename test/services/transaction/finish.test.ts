@@ -12,7 +12,7 @@ it.each([
   'when only the verdict `%s` is to be committed, `tryEnterFence` ends a first call with %s',
   async (keeps, end) => {
     const { database, sent } = scriptedDatabase('postgres', { INSERT: [{}] });
-    expect(await tryEnterFence(new BranchFence(database), run, [keeps])).toBe('first');
+    expect(await tryEnterFence(new BranchFence(database, { table: 'shop.fence' }), run, [keeps])).toBe('first');
     expect(sent).toEqual(['BEGIN', 'SET LOCAL lock_timeout = 100', expect.stringMatching(/^INSERT/), end]);
   },
 );

@@ -9,7 +9,6 @@ import {
   AtBranches,
   BranchFence,
   Database,
-  Fence,
   Inbox,
   inDatabase,
   Notifications,
@@ -90,11 +89,6 @@ it('`inDatabase` requires a `BranchFence` and a `run` function', () => {
   expect(() => inDatabase(new BranchFence(database), (() => 1) as never)).toThrow('run');
 });
 
-it('`BranchFence` is still exported under its old name, `Fence`', () => {
-  const fence: BranchFence = new Fence(sqliteDatabase(new DatabaseSync(':memory:'))) satisfies Fence;
-  expect([Fence, fence]).toEqual([BranchFence, expect.any(BranchFence)]);
-});
-
 const busy = Object.assign(new Error('database is locked'), { code: 'SQLITE_BUSY' });
 
 it('a transaction keeps the process alive between its attempts', async () => {
@@ -171,5 +165,5 @@ it('a fence rejects a result that is not JSON-serializable with a non-retryable 
   const cycle: unknown[] = [];
   cycle.push(cycle);
   const ended = fence.run({ transaction: 't1', branch: 'a', operation: 'run' }, () => cycle);
-  await expect(ended).rejects.toMatchObject({ code: 'invalid-option' });
+  await expect(ended).rejects.toMatchObject({ code: 'not-encodable' });
 });

@@ -14,7 +14,7 @@ onEachServer(`bank transfers (seed ${FIRST_SEED})`, (here) => {
   let bank: Bank;
 
   const byXa = (database: Database): MakeBranch => {
-    const branches = new XaBranches(database, { coordinator: id, lockTimeoutMs: 200, formatId: 1 });
+    const branches = new XaBranches(database, { coordinator: id, lockTimeoutMs: 200 });
     return (work) => branches.branch(work);
   };
   const byUndo = (database: Database): MakeBranch => {

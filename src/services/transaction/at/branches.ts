@@ -12,7 +12,7 @@ import { statement } from '../../../io/sql/statement.ts';
 import { statementsOf } from '../../../io/sql/statements.ts';
 import { prepareTables } from '../../../io/sql/format.ts';
 import { SqlTable } from '../../../io/sql/table.ts';
-import { branchKinds, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
+import { branchKinds, firstCalls, reusedIdError, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
 import { BranchFence } from '../fence.ts';
 import { lockTimeoutError, nameOf, type BranchNames } from '../finish.ts';
 import type { SetupAndTeardown, Dialect } from './dialect.ts';
@@ -31,15 +31,6 @@ const dialects: Readonly<Record<SqlDialect, Dialect>> = { postgres, mysql, sqlit
 export interface AtOptions extends LogOptions {
   /** The name of the table that the branch fence uses. @defaultValue `'quorate_fence'` */
   readonly table?: string;
-  /**
-   * Whether to refuse tables that an undo might not restore exactly. If `true`, `install` refuses such a table, and
-   * `run` refuses a table that has changed into such a table or cannot be installed again. If `false`, `install` and
-   * `run` only warn. In MariaDB and MySQL, `true` also refuses to undo an insert, a delete or a change of a key in a
-   * table that has gained a cascading foreign key.
-   *
-   * @defaultValue `false`
-   */
-  readonly strict?: boolean;
 }
 
 /**
@@ -47,25 +38,21 @@ export interface AtOptions extends LogOptions {
  * transactions). Triggers record each row before and after a change, so you write no compensations. Until the
  * transaction ends, others can read these rows but cannot change them.
  *
- * For PostgreSQL, MariaDB, MySQL and SQLite. Only changes of installed tables are undone.
+ * For PostgreSQL, MariaDB, MySQL and SQLite. `install` and `run` refuse a table that an undo might not restore exactly.
+ * Only changes of installed tables are undone. In PostgreSQL, `run` refuses work that writes to any other table, except
+ * quorate's own. The other databases do not show such writes.
  *
  * In MariaDB and MySQL, each undo checks for lost triggers and new cascades, and warns with `inexact-undo`, naming the
- * transaction and the table. With `strict`, it refuses to undo an insert or a key update while other rows refer to that
- * row through a cascading foreign key. An install that replaces lost triggers also warns.
+ * transaction and the table. It refuses to undo an insert or a key update while other rows refer to that row through a
+ * cascading foreign key. An install that replaces lost triggers also warns.
  *
  * That check covers the default database, and those in which this process has used an installed table. It needs
  * `TRIGGER` on the database, granted directly to the user, and warns without it. It cannot see a cascade that was
  * dropped again before the undo.
  *
- * - PostgreSQL runs no triggers with `session_replication_role = replica`. A branch then warns, or throws with
- *   `strict`.
+ * - PostgreSQL runs no triggers with `session_replication_role = replica`, so `run` throws in that mode.
  * - If a MariaDB or MySQL `timestamp` falls in the repeated hour at the end of daylight saving time, the undo runs in
  *   UTC. Your triggers see that time zone.
- *
- * Without the `ALTER` privilege in MariaDB and MySQL, `install` drops and recreates its tables and triggers, and warns.
- * Do not run branches while it does so. `install` also warns if changes cascade to a table that the user has no
- * permission to install. With `strict`, both fail with `no-permission`.
- *
  * - If a column is missing and a new one has its position, `install` treats it as renamed. In MariaDB and MySQL, call
  *   `install` between dropping the last column and adding one of the same type.
  */
@@ -79,15 +66,14 @@ export class AtBranches {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: AtOptions = {}) {
-    checkOptionKeys('AtBranches', checkOptions('options', options), 'table strict log');
+    checkOptionKeys('AtBranches', checkOptions('options', options), 'table log');
     const { table = 'quorate_fence', log: logger } = options;
-    const strict = options.strict === true;
     resolveLogOption(options);
     this.#database = database;
     this.#fence = new BranchFence(database, { table });
     this.#dialect = dialects[database.dialect];
-    this.#installer = new Installer(database, this.#dialect, { strict, log: logger });
-    this.#schemaWatch = new SchemaWatch(database, this.#dialect, this.#installer, strict);
+    this.#installer = new Installer(database, this.#dialect, { fenceTable: table, log: logger });
+    this.#schemaWatch = new SchemaWatch(database, this.#dialect, this.#installer);
     const names = (name: string): string[] => [`transaction_id ${name} NOT NULL`, `branch ${name} NOT NULL`];
     const log = new SqlTable(
       database,
@@ -130,10 +116,11 @@ export class AtBranches {
    * that type too.
    *
    * @param table - the name as written in SQL: `accounts`, `shop."Order lines"`
-   * @throws InvalidOptionError if changes to the table cannot be undone, for example because it has no primary key
+   * @throws InvalidOptionError if changes to the table might not be undone exactly, for example because it, or a table
+   * that it cascades to, has no primary key
    * @throws QuorateError with code `table-in-use` if other transactions keep the table locked, or its primary key has
    * changed while branches are open
-   * @throws QuorateError with code `no-permission` if the database user may not change the table's triggers
+   * @throws QuorateError with code `no-permission` if the database user may not change the triggers of these tables
    */
   async install(table: string): Promise<void> {
     const name = await this.#installer.find(table);
@@ -154,6 +141,9 @@ export class AtBranches {
 
   /**
    * Makes a branch whose work is done by statements in this database.
+   *
+   * `run` throws `invalid-option`, and changes nothing, if the work could not be undone exactly. It throws `id-reused`
+   * if the fence has this step of an earlier saga with the same id.
    *
    * `run` throws `branch-ended` if it is called after `cancel`. It throws `lock-timeout` if another transaction has
    * changed a row and is still open after the database's `maxRetries` retries. `cancel` restores all rows exactly, or
@@ -176,6 +166,7 @@ export class AtBranches {
     const attempt = () =>
       this.#fence.run({ transaction, branch, operation: 'run' }, (query) =>
         this.#withSessionState(this.#dialect.branch, query, context, async () => {
+          firstCalls.delete(context); // from now on, a fence row may be from this call
           const result = await work(query, context);
           await this.#schemaWatch.check(query, context);
           return result;
@@ -184,6 +175,7 @@ export class AtBranches {
     const { verdict, result } = await this.#schemaWatch.withCurrentTables(attempt).catch((error: unknown) => {
       throw isLockedByBranch(error) ? lockTimeoutError(context, error) : error;
     });
+    if (verdict === 'repeated' && firstCalls.has(context)) throw reusedIdError(context);
     if (verdict !== 'late') return result as Result;
     throw new QuorateError(
       'branch-ended',

@@ -80,8 +80,8 @@ export interface TouchedTable {
   readonly version: string;
   /** Whether the branch is known to have written to the table. */
   readonly isWritten: boolean;
-  /** A warning that explains why this connection could not undo the writes, and how to fix that. */
-  readonly undoWarning?: string | undefined;
+  /** Why this connection could not undo the writes, and how to fix that. */
+  readonly hazard?: string | undefined;
 }
 
 /**
@@ -122,8 +122,8 @@ export interface Dialect {
   dependents(query: Query, name: TableName): Promise<readonly TableName[]>;
   /** If changes to the table can never be undone, describes the kind of table that is required instead. */
   unmetRequirement(query: Query, name: TableName): Promise<string | undefined>;
-  /** Warnings about changes to the table that might not be undone, each with its fix. */
-  warnings(query: Query, name: TableName): Promise<readonly string[]>;
+  /** The reasons why changes to the table might not be undone, each with its fix. */
+  hazards(query: Query, name: TableName): Promise<readonly string[]>;
   /** Whether some rows may be invisible to this connection's user. */
   hidesRows(query: Query, name: TableName): Promise<boolean>;
   installedTables(query: Query): Promise<readonly TableName[]>;
@@ -158,7 +158,7 @@ export interface Dialect {
   createLock(table: TrackedTable): readonly string[];
   /** Statements that change the key columns of the empty lock table. */
   rekeyLock(table: TrackedTable, before: readonly CatalogColumn[]): readonly string[];
-  /** Compatibility: statements that upgrade a lock table created by an earlier release. */
+  /** Stored format: statements that upgrade a lock table created by an earlier release. */
   upgradeLock(table: TrackedTable, before: readonly CatalogColumn[]): readonly string[];
   /** Statements that change a column's type in the undo table or, with `isLock`, in the lock table. */
   retype(table: string, column: string, type: string, isLock: boolean): readonly string[];

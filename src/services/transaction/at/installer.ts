@@ -5,7 +5,8 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
 import type { Database } from '../../../io/sql/database.ts';
-import { classifySqlError, fullReasonOf, hasCode, isForbidden } from '../../../io/sql/errors.ts';
+import { classifySqlError, fullReasonOf, isForbidden } from '../../../io/sql/errors.ts';
+import { isRecordedTable } from '../../../io/sql/format.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import { statement } from '../../../io/sql/statement.ts';
 import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable, type Trigger } from './dialect.ts';
@@ -14,11 +15,12 @@ import { alterImages, createImages, isInUse, tableInUse } from './images.ts';
 import { deleteOrphans, orphanedLocks } from './log.ts';
 import { digestOf, LOG, parseName, SHARE_LOG_ADVICE, type TableName } from './names.ts';
 import { describeTable, hasChangedColumns, type TableDescription } from './tracked-table.ts';
-import { triggerWarnings } from './user-triggers.ts';
+import { isWrittenByUndoAwareTrigger, triggerHazards } from './user-triggers.ts';
 
 /** Options of an {@link Installer}. */
 export interface InstallerOptions extends LogOptions {
-  readonly strict: boolean;
+  /** The table of the branch fence, to which every branch writes. */
+  readonly fenceTable: string;
 }
 
 /**
@@ -57,72 +59,40 @@ export class Installer {
     });
   }
 
-  /** Installs a table and the tables that its changes cascade to, unless they are up to date. */
+  /**
+   * Installs a table and the tables that its changes cascade to, unless they are up to date.
+   *
+   * @throws InvalidOptionError if an undo might not restore them exactly
+   */
   async install(name: TableName): Promise<void> {
     const dialect = this.#dialect;
     const tables = await this.#database.connection(async (query) => {
       await describeTable(dialect, query, name);
       const requirement = await dialect.unmetRequirement(query, name);
       if (requirement !== undefined) throw new InvalidOptionError('table', name.text, requirement);
-      const { cascadeTables, warnings } = await this.#collectCascade(query, name);
-      for (const table of cascadeTables) warnings.push(...(await triggerWarnings(dialect, query, table)));
-      this.refuseOrWarn(name, warnings);
+      const { cascadeTables, problems } = await this.#collectCascade(query, name);
+      const { unrecorded, obstructing } = await triggerHazards(dialect, query, cascadeTables);
+      refuseIfInexact(name, [...problems, ...unrecorded, ...obstructing]);
       return cascadeTables;
     });
-    for (const table of tables.reverse()) {
-      await this.update(table).catch(async (error: unknown) => {
-        if (this.#options.strict || !isQuorateError(error, 'no-permission')) throw error;
-        if (table !== name) this.warnInexact(name, `its changes cascade to ${table.text}, but ${error.message}`);
-        else if (lacksAlter(error.cause)) await this.#reinstall(name);
-        else throw error;
-      });
-    }
+    for (const table of tables.reverse()) await this.update(table);
   }
 
-  /**
-   * Installs a table from scratch, for a user of MariaDB or MySQL who may create and drop tables, but not alter them.
-   */
-  async #reinstall(name: TableName): Promise<void> {
-    // These no-op statements detect missing privileges before the triggers are dropped.
-    const probes = [
-      `CREATE TABLE IF NOT EXISTS ${name.undo} (seq bigint PRIMARY KEY)`,
-      `DROP TABLE IF EXISTS ${name.prefix}quorate_none_${name.suffix}`,
-    ];
-    await this.#migrate(name, (query) => runAll(query, probes));
-    await this.uninstall(name);
-    await this.update(name);
-    this.warnInexact(name, 'it had no triggers for a moment during install; grant ALTER to avoid that');
-  }
-
-  /**
-   * Logs each reason why an undo of the table might be inexact.
-   *
-   * @throws InvalidOptionError instead of logging, in `strict` mode
-   */
-  refuseOrWarn(name: TableName, warnings: readonly string[]): void {
-    if (this.#options.strict && warnings.length > 0) {
-      const allowed = `a table that an undo restores exactly, but ${warnings.join('; and ')}`;
-      throw new InvalidOptionError('table', name.text, allowed);
-    }
-    for (const warning of warnings) this.warnInexact(name, warning);
-  }
-
-  /** Warns that a table might not be restored exactly. */
-  warnInexact({ text }: TableName, warning: string): void {
-    const message = `an undo might not restore ${text} exactly: ${warning}. With strict: true, AtBranches refuses such a table`;
-    this.warn(message);
+  /** Warns that a table might not be restored exactly, because of a change that has already happened. */
+  warnInexact({ text }: TableName, problem: string): void {
+    this.warn(`an undo might not restore ${text} exactly: ${problem}`);
   }
 
   warn(message: string): void {
     warn(this.#options, 'inexact-undo', message);
   }
 
-  /** Collects a table and all installable tables that its changes cascade to, with their warnings. */
-  async #collectCascade(query: Query, name: TableName): Promise<{ cascadeTables: TableName[]; warnings: string[] }> {
+  /** Collects a table and all installable tables that its changes cascade to, with their problems. */
+  async #collectCascade(query: Query, name: TableName): Promise<{ cascadeTables: TableName[]; problems: string[] }> {
     const dialect = this.#dialect;
-    const [cascadeTables, warnings]: [TableName[], string[]] = [[name], []];
+    const [cascadeTables, problems]: [TableName[], string[]] = [[name], []];
     for (const table of cascadeTables) {
-      warnings.push(...(await dialect.warnings(query, table)));
+      problems.push(...(await dialect.hazards(query, table)));
       for (const dependent of await dialect.dependents(query, table)) {
         if (cascadeTables.some(({ sql }) => sql === dependent.sql)) continue;
         try {
@@ -130,40 +100,60 @@ export class Installer {
           cascadeTables.push(dependent);
         } catch (error) {
           if (!(error instanceof InvalidOptionError)) throw error;
-          warnings.push(`its changes cascade to ${dependent.text}, which must be ${error.allowed}`);
+          problems.push(`its changes cascade to ${dependent.text}, which must be ${error.allowed}`);
         }
       }
     }
-    return { cascadeTables, warnings };
+    return { cascadeTables, problems };
   }
 
   /**
-   * Lists the tables that must be reinstalled for all changes to an installed table to be recorded, and the warnings
-   * that reinstalling would not fix.
+   * Lists the tables that must be reinstalled for all changes to a table to be recorded, and the problems that
+   * reinstalling would not fix.
    */
-  async review(query: Query, name: TableName): Promise<{ outdated: TableName[]; warnings: string[] }> {
+  async review(query: Query, name: TableName): Promise<{ outdated: TableName[]; problems: string[] }> {
     const dialect = this.#dialect;
-    if ((await dialect.columns(query, name, 'undo')).length === 0) return { outdated: [], warnings: [] };
+    if ((await dialect.columns(query, name, 'undo')).length === 0) {
+      const problem = 'it is not installed; call install for it, or for its new name if it was renamed';
+      return { outdated: [], problems: (await this.#mayLackUndoTable(query, name)) ? [] : [problem] };
+    }
     if ((await dialect.columns(query, name, 'table')).length === 0)
-      return { outdated: [], warnings: ['it is not found; if it was renamed, call install with its new name'] };
-    const { cascadeTables, warnings } = await this.#collectCascade(query, name);
+      return { outdated: [], problems: ['it is not found; if it was renamed, call install with its new name'] };
+    const { cascadeTables, problems } = await this.#collectCascade(query, name);
+    // PostgreSQL lists the tables that triggers write to like any others, so their bodies need no scan.
+    if (dialect.name !== 'postgres') problems.push(...(await triggerHazards(dialect, query, cascadeTables)).unrecorded);
     const requirement = await dialect.unmetRequirement(query, name);
-    if (requirement !== undefined) warnings.push(`it must be ${requirement}`);
+    if (requirement !== undefined) problems.push(`it must be ${requirement}`);
     const outdated: TableName[] = [];
     try {
       for (const table of cascadeTables) if (await this.#isOutdated(query, table)) outdated.push(table);
     } catch (error) {
       if (!(error instanceof InvalidOptionError)) throw error;
-      warnings.push(`it must be ${error.allowed}`);
+      problems.push(`it must be ${error.allowed}`);
     }
-    return { outdated, warnings };
+    return { outdated, problems };
+  }
+
+  /**
+   * Whether a branch may write to a table whose undo table is not found. The table may be installed under another
+   * spelling of its name, or belong to quorate, or to a trigger that undoes its own writes.
+   */
+  async #mayLackUndoTable(query: Query, name: TableName): Promise<boolean> {
+    // Only PostgreSQL lists such tables as written. Elsewhere, this user cannot see the undo table.
+    if (this.#dialect.name !== 'postgres') return true;
+    return (
+      name.table === parseName('postgres', this.#options.fenceTable).table ||
+      (await this.#dialect.triggers(query, name)).some((trigger) => isOurs(trigger) && trigger.isEnabled) ||
+      (await isRecordedTable('postgres', query, name.text)) ||
+      isWrittenByUndoAwareTrigger(this.#dialect, query, name)
+    );
   }
 
   async #isOutdated(query: Query, name: TableName): Promise<boolean> {
     const description = await describeTable(this.#dialect, query, name);
     if (this.#dialect.name === 'sqlite') return !(await this.#isCurrent(query, description));
-    // Compatibility: on PostgreSQL and MySQL, do not compare trigger bodies: triggers from an earlier release still
-    // record every change, and this user may lack permission to read them.
+    // On PostgreSQL and MySQL, do not compare trigger bodies: the triggers of every release record every change, and
+    // this user may lack permission to read them.
     return hasChangedColumns(description) || (await this.#dialect.isUnrecorded?.(query, name)) === true;
   }
 
@@ -320,10 +310,8 @@ function toInstallError({ text }: TableName, cause: unknown): unknown {
   return cause;
 }
 
-/**
- * Whether an error reports a missing ALTER privilege. MariaDB and MySQL use one error number for all table privileges,
- * but the message names the missing privilege in every language.
- */
-function lacksAlter(cause: unknown): boolean {
-  return hasCode(cause, 1142) && /\bALTER\b/.test(fullReasonOf(cause));
+/** @throws InvalidOptionError if there is a reason why an undo of the table might be inexact */
+export function refuseIfInexact({ text }: TableName, problems: readonly string[]): void {
+  if (problems.length === 0) return;
+  throw new InvalidOptionError('table', text, `a table that an undo restores exactly, but ${problems.join('; and ')}`);
 }

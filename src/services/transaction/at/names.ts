@@ -19,8 +19,8 @@ export const SHARE_LOG_ADVICE =
 export const CURRENT_BRANCH = 'quorate_branch';
 
 /**
- * Compatibility: a special transaction id that disables recording and locking; earlier releases use it during an undo.
- * The trailing space prevents a clash with a real id.
+ * Stored format: a transaction id that disables recording and locking. Installed triggers test for it, and a changed
+ * trigger body would make two releases reinstall in turns. The trailing space prevents a clash with a real id.
  */
 export const UNRECORDED = 'quorate undoes ';
 

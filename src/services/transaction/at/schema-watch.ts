@@ -2,7 +2,6 @@
  * Keeps automatic undo working across schema migrations. Installing a table creates triggers for its current columns,
  * so a migrated table must be installed again, or some of its changes would not be recorded.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
 import { causesOf } from '../../../base/core/reason.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.ts';
@@ -10,20 +9,17 @@ import type { Query } from '../../../io/sql/query.ts';
 import { nameOf, type BranchNames } from '../finish.ts';
 import type { Change } from './changes.ts';
 import type { Dialect, TouchedTable } from './dialect.ts';
-import type { Installer } from './installer.ts';
+import { refuseIfInexact, type Installer } from './installer.ts';
 import { parseName, type TableName } from './names.ts';
 import { isTransientUndoError, undoRefused } from './undo.ts';
 
 /** Thrown to roll back a branch whose work the triggers may have recorded only in part. */
 class OutdatedTablesError extends Error {
   readonly tables: readonly TableName[];
-  /** The table that the branch wrote to. */
-  readonly touchedTable: TouchedTable;
 
   constructor(tables: readonly TableName[], touchedTable: TouchedTable) {
     super(`${touchedTable.table} has changed since it was installed; call install for it`);
     this.tables = tables;
-    this.touchedTable = touchedTable;
   }
 }
 
@@ -33,8 +29,7 @@ const [MAX_CACHED_VERSIONS, MAX_REINSTALLS] = [10_000, 100];
 /** The interval between checks of all tables, in databases where a branch cannot detect every migration. */
 const SWEEP_MS = 60_000;
 
-const keyOf = ({ table, isWritten, undoWarning: warning }: TouchedTable): string =>
-  JSON.stringify([table, isWritten, warning]);
+const keyOf = ({ table, isWritten, hazard }: TouchedTable): string => JSON.stringify([table, isWritten, hazard]);
 
 /**
  * Whether an error may come from a trigger that no longer matches its table. Searches the message for identifiers,
@@ -55,7 +50,6 @@ export class SchemaWatch {
   readonly #database: Database;
   readonly #dialect: Dialect;
   readonly #installer: Installer;
-  readonly #isStrict: boolean;
   /** The schema version at which each table was last checked. The check is skipped until the version changes. */
   readonly #checkedVersions = new Map<string, string>();
   /** The schemas that each rollback checks for tables whose undo triggers were dropped. `null`: the default schema. */
@@ -64,25 +58,26 @@ export class SchemaWatch {
   #nextSweepAt = -Infinity;
   #sweeping: Promise<void> | undefined;
 
-  constructor(database: Database, dialect: Dialect, installer: Installer, isStrict: boolean) {
+  constructor(database: Database, dialect: Dialect, installer: Installer) {
     this.#database = database;
     this.#dialect = dialect;
     this.#installer = installer;
-    this.#isStrict = isStrict;
   }
 
   /**
-   * Checks that the tables a branch wrote to are up to date, and reports each table's `undoWarning`. Call it after the
-   * branch's work, in its transaction, within {@link withCurrentTables}.
+   * Checks that the tables a branch wrote to are up to date. Call it after the branch's work, in its transaction, within
+   * {@link withCurrentTables}.
+   *
+   * @throws InvalidOptionError if an undo might not restore one of the tables exactly
    */
   async check(query: Query, names: BranchNames): Promise<void> {
     for (const touchedTable of await this.#dialect.touchedTables(query, names)) {
       if (this.#checkedVersions.get(keyOf(touchedTable)) === touchedTable.version) continue;
       const name = parseName(this.#dialect.name, touchedTable.table);
       this.include(name);
-      if (touchedTable.undoWarning !== undefined) this.#installer.refuseOrWarn(name, [touchedTable.undoWarning]);
-      const { outdated, warnings } = await this.#installer.review(query, name);
-      if (touchedTable.isWritten) this.#installer.refuseOrWarn(name, warnings);
+      if (touchedTable.hazard !== undefined) refuseIfInexact(name, [touchedTable.hazard]);
+      const { outdated, problems } = await this.#installer.review(query, name);
+      if (touchedTable.isWritten) refuseIfInexact(name, problems);
       if (outdated.length > 0) throw new OutdatedTablesError(outdated, touchedTable);
       this.#cacheVersion(touchedTable);
     }
@@ -97,7 +92,7 @@ export class SchemaWatch {
    * Warns of migrations that {@link check} cannot see, and that may make an undo inexact. Call it in the undo's
    * transaction, with the changes of each table.
    *
-   * @throws QuorateError with code `undo-refused` instead, with `strict`, if the undo would cascade to other rows
+   * @throws QuorateError with code `undo-refused` instead, if the undo would cascade to other rows
    */
   async checkUndo(query: Query, names: BranchNames, tables: readonly (readonly Change[])[]): Promise<void> {
     if (this.#dialect.withoutTriggers === undefined) return;
@@ -106,7 +101,7 @@ export class SchemaWatch {
       const { table } = changes[0]!;
       this.include(table);
       const cascadeWarnings = await this.#cascadeWarnings(query, table);
-      if (this.#isStrict && cascadeWarnings.length > 0) {
+      if (cascadeWarnings.length > 0) {
         const seqs = changes.filter((change) => change.old?.key !== change.new?.key).map(({ seq }) => seq);
         const child = await this.#dialect.dependentTable?.(query, table, seqs);
         if (child !== undefined)
@@ -122,7 +117,7 @@ export class SchemaWatch {
   }
 
   async #cascadeWarnings(query: Query, table: TableName): Promise<string[]> {
-    const warnings = (await this.#dialect.warnings(query, table)).map((warning) => `${table.text}: ${warning}`);
+    const warnings = (await this.#dialect.hazards(query, table)).map((warning) => `${table.text}: ${warning}`);
     const requirement = await this.#dialect.unmetRequirement(query, table);
     if (requirement !== undefined) warnings.push(`${table.text} must be ${requirement}`);
     if (warnings.length > 0) this.#checkedVersions.clear();
@@ -159,12 +154,9 @@ export class SchemaWatch {
         return await attempt();
       } catch (error) {
         if (updates === MAX_REINSTALLS) throw error;
-        if (error instanceof OutdatedTablesError) {
-          if (!(await this.#update(error.tables))) this.#cacheVersion(error.touchedTable);
-          continue;
-        }
-        const outdated = mayBeOutdated(error) ? await this.#allOutdated() : [];
-        if (outdated.length === 0 || !(await this.#update(outdated))) throw error;
+        const outdated = await this.#outdatedTablesOf(error);
+        if (outdated.length === 0) throw error;
+        for (const table of outdated) await this.#installer.update(table);
       }
     }
   }
@@ -185,26 +177,16 @@ export class SchemaWatch {
     this.#nextSweepAt = clock.now() + SWEEP_MS;
   }
 
-  #allOutdated(): Promise<TableName[]> {
+  /** The tables whose migration may have caused a branch's error. */
+  async #outdatedTablesOf(error: unknown): Promise<readonly TableName[]> {
+    if (error instanceof OutdatedTablesError) return error.tables;
+    if (!mayBeOutdated(error)) return [];
     return this.#database.connection(async (query) => {
       const found: TableName[] = [];
       for (const name of await this.#dialect.installedTables(query))
         found.push(...(await this.#installer.review(query, name)).outdated);
       return found;
     });
-  }
-
-  /** Reinstalls the given tables, and returns whether all of them are now up to date. */
-  async #update(tables: readonly TableName[]): Promise<boolean> {
-    let isDone = true;
-    for (const table of tables) {
-      await this.#installer.update(table).catch((error: unknown) => {
-        if (this.#isStrict || isTransientUndoError(error) || isQuorateError(error, 'table-in-use')) throw error;
-        this.#installer.warnInexact(table, installFailedWarning(error));
-        isDone = false;
-      });
-    }
-    return isDone;
   }
 
   #cacheVersion(touchedTable: TouchedTable): void {

@@ -1,6 +1,6 @@
 import type { Query } from '../../../io/sql/query.ts';
 import { isOurs, type Dialect, type Trigger } from './dialect.ts';
-import { parseName, type TableName } from './names.ts';
+import { MAX_TEXT_LENGTH, parseName, type TableName } from './names.ts';
 
 // Predicts whether a user's own triggers will interfere when a transaction branch is undone. A table is installed if
 // its changes are recorded for undo. The checks scan a trigger's body, so they miss anything done in functions that it
@@ -20,20 +20,29 @@ function mayRefuse({ text, isBefore }: Trigger): boolean {
   );
 }
 
-/** The tables that a trigger writes to, split by whether they are installed. */
+/** The names in a trigger's body that may be tables to which it writes. */
+function targetsOf(dialect: Dialect, { text }: Trigger): TableName[] {
+  const targets = new Set(Array.from(text.matchAll(new RegExp(WRITE_TARGET_PATTERN, 'gi')), ([, name]) => name!));
+  return [...targets].filter(({ length }) => length <= MAX_TEXT_LENGTH).map((name) => parseName(dialect.name, name));
+}
+
+/** Compares names of which only one may have a schema. */
+const maybeSameTable = (a: TableName, b: TableName): boolean =>
+  a.table.toLowerCase() === b.table.toLowerCase() && (a.schema ?? b.schema) === (b.schema ?? a.schema);
+
+/** The tables that a trigger writes to, split by whether they are installed, or are among `installing`. */
 async function writesOf(
   dialect: Dialect,
   query: Query,
-  { text }: Trigger,
+  trigger: Trigger,
+  installing: readonly TableName[] = [],
 ): Promise<{ recorded: TableName[]; unrecorded: TableName[] }> {
   const [recorded, unrecorded]: [TableName[], TableName[]] = [[], []];
-  for (const target of new Set(
-    Array.from(text.matchAll(new RegExp(WRITE_TARGET_PATTERN, 'gi')), ([, name]) => name!),
-  )) {
-    if (target.length > 128) continue;
-    const name = parseName(dialect.name, target);
+  for (const name of targetsOf(dialect, trigger)) {
     const has = async (of: 'table' | 'undo'): Promise<boolean> => (await dialect.columns(query, name, of)).length > 0;
-    if (await has('table')) ((await has('undo')) ? recorded : unrecorded).push(name);
+    if (!(await has('table'))) continue;
+    const isRecorded = installing.some((table) => maybeSameTable(table, name)) || (await has('undo'));
+    (isRecorded ? recorded : unrecorded).push(name);
   }
   return { recorded, unrecorded };
 }
@@ -49,19 +58,47 @@ export async function onlyObstructsUndo(dialect: Dialect, query: Query, trigger:
   return unrecorded.length === 0 && (recorded.length > 0 || mayRefuse(trigger));
 }
 
-/** Warnings about user triggers that might make an undo of the table inexact, each with its fix. */
-export async function triggerWarnings(dialect: Dialect, query: Query, table: TableName): Promise<string[]> {
-  const warnings: string[] = [];
-  for (const trigger of await dialect.triggers(query, table)) {
-    if (isOurs(trigger) || isUndoAware(trigger)) continue;
-    const { recorded, unrecorded } = await writesOf(dialect, query, trigger);
-    for (const { text } of unrecorded)
-      warnings.push(`its trigger ${trigger.name} writes to ${text}, which is not restored; install ${text} first`);
-    if (unrecorded.length === 0 && dialect.suspend(table, trigger) !== null) continue;
-    const remedy = `make the trigger do nothing when ${dialect.isUndoing}`;
-    if (mayRefuse(trigger)) warnings.push(`its trigger ${trigger.name} may refuse an undo; ${remedy}`);
-    else if (recorded.length > 0)
-      warnings.push(`its trigger ${trigger.name} may break a constraint of ${recorded[0]!.text} in an undo; ${remedy}`);
+/** The reasons why user triggers might make an undo inexact, each with its fix. */
+interface TriggerHazards {
+  /** Writes that the undo would silently leave in place. */
+  readonly unrecorded: string[];
+  /** Triggers that could make the undo fail. */
+  readonly obstructing: string[];
+}
+
+/** Checks the user triggers of tables that are installed together. */
+export async function triggerHazards(
+  dialect: Dialect,
+  query: Query,
+  tables: readonly TableName[],
+): Promise<TriggerHazards> {
+  const hazards: TriggerHazards = { unrecorded: [], obstructing: [] };
+  const remedy = `make the trigger check for an undo with ${dialect.isUndoing}`;
+  for (const table of tables) {
+    for (const trigger of await dialect.triggers(query, table)) {
+      if (isOurs(trigger) || isUndoAware(trigger)) continue;
+      const { recorded, unrecorded } = await writesOf(dialect, query, trigger, tables);
+      const subject = `the trigger ${trigger.name} of ${table.text}`;
+      for (const { text } of unrecorded)
+        hazards.unrecorded.push(
+          `${subject} writes to ${text}, which is not restored; install ${text} first, or ${remedy}`,
+        );
+      if (unrecorded.length > 0 || dialect.suspend(table, trigger) !== null) continue;
+      if (mayRefuse(trigger)) hazards.obstructing.push(`${subject} may refuse an undo; ${remedy}`);
+      else if (recorded.length > 0)
+        hazards.obstructing.push(`${subject} may break a constraint of ${recorded[0]!.text} in an undo; ${remedy}`);
+    }
   }
-  return warnings;
+  return hazards;
+}
+
+/** Whether an installed table has a trigger that checks for an undo, and writes to this table. */
+export async function isWrittenByUndoAwareTrigger(dialect: Dialect, query: Query, name: TableName): Promise<boolean> {
+  for (const installed of await dialect.installedTables(query)) {
+    for (const trigger of await dialect.triggers(query, installed)) {
+      if (isOurs(trigger) || !isUndoAware(trigger)) continue;
+      if (targetsOf(dialect, trigger).some((target) => maybeSameTable(target, name))) return true;
+    }
+  }
+  return false;
 }

@@ -9,12 +9,11 @@ import { meaningOf } from '../../../base/core/error-meaning.ts';
 import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
 import { isDefiniteRefusal } from '../../../base/core/outcome.ts';
 import { causesOf, isError, reasonOf } from '../../../base/core/reason.ts';
-import type { WarningOwner } from '../../../base/core/report.ts';
 import { failedStatusOf, retryAfterHeaderOf } from '../../../base/core/response.ts';
 import { parseRetryAfter } from '../../../base/core/system.ts';
 import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { fullReasonOf, isPermanent } from '../../../io/sql/errors.ts';
-import { warnIfRedirected } from '../messages/message.ts';
+import { throwIfRedirected } from '../messages/message.ts';
 import { storedValue, valueOf, type StoredValue } from '../stored-value.ts';
 import type { Effect } from './step.ts';
 import type { SerializedStepError } from './error-codec.ts';
@@ -110,8 +109,8 @@ const TEMPORARY_STATUSES: readonly number[] = [401, 408, 425, 429];
  * @throws FinalError for a refusal
  * @throws QuorateError with code `not-received` for a retryable status
  */
-export function checkResponse(result: unknown, clock: Clock, owner?: WarningOwner): void {
-  warnIfRedirected('a step of a transaction', result, owner);
+export function checkResponse(result: unknown, clock: Clock): void {
+  throwIfRedirected(result);
   if (isError(result)) throw result;
   const status = failedStatusOf(result);
   if (status === undefined) return;

@@ -77,7 +77,7 @@ export async function finishSteps(
       const context = createStepContext(ledger.id, label, operation, callSignal);
       if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
       if (branch[operation] === undefined) await requireNoEffect(step, context);
-      else checkResponse(await runObserved(clock, activity, () => branch[operation]!(context)), clock, settings);
+      else checkResponse(await runObserved(clock, activity, () => branch[operation]!(context)), clock);
     };
     // A held branch is an open database transaction that no other process can end, so it gets one attempt even during a
     // shutdown.

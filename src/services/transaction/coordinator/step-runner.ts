@@ -376,7 +376,7 @@ export class StepRunner {
   }
 
   #encode({ name }: ExecutedStep, result: unknown): string {
-    checkResponse(result, this.#settings.clock, this.#settings);
+    checkResponse(result, this.#settings.clock);
     return encodeResult(name, result, this.#settings, this.#definition.name);
   }
 

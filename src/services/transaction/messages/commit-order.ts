@@ -6,7 +6,8 @@
 import type { SqlDialect } from '../../../io/sql/database.ts';
 import { classifySqlError } from '../../../io/sql/errors.ts';
 import type { Query } from '../../../io/sql/query.ts';
-import { statement, type Statement } from '../../../io/sql/statement.ts';
+import type { Statement } from '../../../io/sql/statement.ts';
+import { OWN_SCHEMA } from '../../../io/sql/table.ts';
 import type { BranchFence, FencedOperation } from '../fence.ts';
 
 /** The branch name under which the fence records all half messages. */
@@ -42,14 +43,15 @@ export class CommitOrder {
 
   constructor(fence: BranchFence) {
     const { dialect } = fence.database;
-    const stamp = stampSql(dialect, fence.table);
+    const table = OWN_SCHEMA + fence.table;
+    const stamp = stampSql(dialect, table);
     const columns = 'transaction_id, branch, operation, inserted_by, result';
     const onConflict = dialect === 'mysql' ? '' : ' ON CONFLICT DO NOTHING RETURNING 1 AS inserted';
     const isStamp = `transaction_id = $1 AND branch = '${BRANCH}' AND operation = 'stamp'`;
     const values = `$1, '${BRANCH}', 'stamp', 'stamp', ${stamp}`;
     this.#fence = fence;
-    this.#insert = statement(dialect, `INSERT INTO ${fence.table} (${columns}) VALUES (${values})${onConflict}`);
-    this.#update = statement(dialect, `UPDATE ${fence.table} SET result = ${stamp} WHERE ${isStamp}`);
+    this.#insert = fence.sqlTable.statement(`INSERT INTO ${table} (${columns}) VALUES (${values})${onConflict}`);
+    this.#update = fence.sqlTable.statement(`UPDATE ${table} SET result = ${stamp} WHERE ${isStamp}`);
   }
 
   /** Writes the commit stamp. Must be the last statement of the local transaction. */
@@ -69,11 +71,10 @@ export class CommitOrder {
    */
   async committed(ids: readonly string[]): Promise<CommittedHalfMessage[]> {
     if (ids.length === 0) return [];
-    const { database, table } = this.#fence;
+    const { database, sqlTable } = this.#fence;
     const condition = `branch = '${BRANCH}' AND transaction_id IN (${ids.map((_, i) => `$${i + 1}`).join(', ')})`;
-    const select = statement(
-      database.dialect,
-      `SELECT transaction_id, inserted_by, result FROM ${table} WHERE ${condition}`,
+    const select = sqlTable.statement(
+      `SELECT transaction_id, inserted_by, result FROM ${OWN_SCHEMA}${sqlTable.name} WHERE ${condition}`,
     );
     const rows = await database.connection((query) => select(query, ...ids));
     const resultsOf = (operation: string): Map<unknown, unknown> =>

@@ -119,7 +119,7 @@ export class HalfMessages {
     const halfMessage = {
       id,
       key,
-      text: encodeMessageBody(body, this.#table.name, this.#reporting),
+      text: encodeMessageBody(body),
       due: clock.wall() + this.#checkAfterMs,
     };
     const isNew = await this.#table.retain(halfMessage);

@@ -31,7 +31,7 @@ export class HalfTable extends MessageTable {
       const refCount = refCountOf(message.reason) + delta;
       if (refCount === 0) await this.#delete(query, message);
       if (refCount > 0)
-        await this.run(query, `UPDATE ${this.name} SET reason = $2 WHERE id = $1`, message.place, `calls: ${refCount}`);
+        await this.run(query, `UPDATE ${this.sql} SET reason = $2 WHERE id = $1`, message.place, `calls: ${refCount}`);
       return true;
     });
   }
@@ -45,7 +45,7 @@ export class HalfTable extends MessageTable {
 
   /** The ids of the messages of a key, in pages, in the order in which they were added. */
   async *idsOf(key: string): AsyncGenerator<readonly string[]> {
-    const text = `SELECT id, message_id FROM ${this.name} WHERE message_key = $1 AND id > $2 ORDER BY id LIMIT ${PAGE_SIZE}`;
+    const text = `SELECT id, message_id FROM ${this.sql} WHERE message_key = $1 AND id > $2 ORDER BY id LIMIT ${PAGE_SIZE}`;
     let rows: readonly Row[] = [];
     do {
       const after = Number(rows.at(-1)?.['id'] ?? 0);
@@ -56,13 +56,13 @@ export class HalfTable extends MessageTable {
 
   async #lock(query: Query, id: string): Promise<StoredMessage | null> {
     const lock = this.database.dialect === 'sqlite' ? '' : ' FOR UPDATE';
-    const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_id = $1${lock}`;
+    const text = `SELECT ${COLUMNS} FROM ${this.sql} WHERE message_id = $1${lock}`;
     const [row] = await this.run(query, text, checkName('id', id));
     return row === undefined ? null : toMessage(row);
   }
 
   async #delete(query: Query, { place: rowId }: StoredMessage): Promise<void> {
-    await this.run(query, `DELETE FROM ${this.name} WHERE id = $1`, rowId);
+    await this.run(query, `DELETE FROM ${this.sql} WHERE id = $1`, rowId);
   }
 }
 

@@ -60,7 +60,7 @@ export class Inbox {
    * back, and a later delivery of the message is handled.
    *
    * @param work - handles the message, using the function that it gets to run statements. Its result is stored as JSON,
-   * and returned again for duplicates of the message
+   * with any dates and bigints, and returned again for duplicates of the message
    * @throws the same errors as {@link BranchFence.run}
    */
   async run<Result>(

@@ -4,24 +4,23 @@
  */
 import { wallForDueTimes } from '../../../base/clock/due-time.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { encodeJson } from '../../../base/core/json-loss.ts';
-import type { WarningOwner } from '../../../base/core/report.ts';
 import { observeRetry } from '../../../base/waiting/index.ts';
 import { autocommitWrite } from '../../../io/sql/autocommit.ts';
 import type { Database } from '../../../io/sql/database.ts';
-import { classifySqlError, fullReasonOf, hasCode } from '../../../io/sql/errors.ts';
+import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.ts';
 import type { DriverQuery, Row } from '../../../io/sql/query.ts';
 import { afterCommit } from '../../../io/sql/statements.ts';
 import { scopeToCall } from '../../../io/sql/pool-share.ts';
-import { statement } from '../../../io/sql/statement.ts';
 import {
   checkName,
   inAppSchema,
+  OWN_SCHEMA,
   readLimitOption,
   SqlTable,
   storableReason,
   type ColumnTypes,
 } from '../../../io/sql/table.ts';
+import { toJsonText } from '../../../traffic/rpc/json.ts';
 import { IN_XA } from '../xa/engine.ts';
 import type { FailingMessage } from './message.ts';
 import { leaseTable, rangeOf } from './range-leases.ts';
@@ -57,8 +56,6 @@ const MAX_LISTED_LENGTH = 4 * MAX_TEXT_LENGTH;
 export const NEVER = 8.64e15;
 
 export const COLUMNS = 'id, message_id, message_key, body, attempts, reason, due';
-
-const MYSQL_ACCESS_DENIED = 1142;
 
 const TRACE_COLUMN = 'traceparent text';
 
@@ -105,6 +102,8 @@ export class MessageTable {
   readonly listeners = new Set<() => void>();
   /** Returns the current time for setting and checking `due`, in milliseconds since 1970. */
   readonly now: () => number;
+  /** The table's name in the statements for {@link run}. */
+  protected readonly sql: string;
   readonly #insert: string;
   readonly #traces: boolean;
   readonly #table: SqlTable;
@@ -137,6 +136,7 @@ export class MessageTable {
     ];
     this.#table = new SqlTable(database, inAppSchema(database, name), columns, order === 'due' ? 'created' : null);
     this.name = this.#table.name;
+    this.sql = OWN_SCHEMA + this.name;
     const leases = leaseTable(database, `${name}_owners`);
     this.leases = leases.name;
     const createIndexes = indexes.map(
@@ -147,7 +147,7 @@ export class MessageTable {
     // Skip NOTIFY inside an XA branch, because PostgreSQL rejects PREPARE TRANSACTION after a NOTIFY.
     const notify = `, CASE WHEN current_setting('${IN_XA}', true) = 'on' THEN '' ELSE pg_notify('${channel}', '')::text END`;
     const returned = dialect === 'mysql' ? '' : ` RETURNING id${channel ? notify : ''}`;
-    this.#insert = `INSERT INTO ${this.name} (message_id, message_key, key_range, body, added, due${traces ? ', traceparent' : ''})
+    this.#insert = `INSERT INTO ${this.sql} (message_id, message_key, key_range, body, added, due${traces ? ', traceparent' : ''})
       VALUES ($1, $2, $3, $4, $5, $6${traces ? ', $7' : ''})${onConflict}${returned}`;
   }
 
@@ -189,15 +189,12 @@ export class MessageTable {
     for (const listener of this.listeners) listener();
   };
 
-  /** The stored text of a message, if the transaction of `query` can see it. */
+  /** The stored text of a message, or `undefined` if there is none. */
   async textOf(query: DriverQuery, id: string): Promise<string | undefined> {
-    try {
-      const [row] = await this.run(query, `SELECT body FROM ${this.name} WHERE message_id = $1`, id);
-      return row && String(row['body']);
-    } catch (error) {
-      if (hasCode(error, MYSQL_ACCESS_DENIED)) return undefined; // adding messages needs only the INSERT privilege
-      throw error;
-    }
+    // A plain SELECT of MySQL may not see what was committed since the transaction began.
+    const lock = this.database.dialect === 'mysql' ? ' LOCK IN SHARE MODE' : '';
+    const [row] = await this.run(query, `SELECT body FROM ${this.sql} WHERE message_id = $1${lock}`, id);
+    return row && String(row['body']);
   }
 
   /**
@@ -226,7 +223,7 @@ export class MessageTable {
           : `${isDue} AND attempts = 0 ORDER BY due`,
       retries: `${isDue}${this.order === 'keys' ? '' : ' AND attempts > 0'} ORDER BY attempts, due`,
     };
-    const select = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.name} WHERE ${inRanges}${isFree}${isNotSkipped}`;
+    const select = `SELECT ${COLUMNS}${this.#traces ? ', traceparent' : ''} FROM ${this.sql} WHERE ${inRanges}${isFree}${isNotSkipped}`;
     const kinds = (['fresh', 'retries'] as const).filter((kind) => wanted[kind]);
     const parts = kinds.map((kind) => `SELECT * FROM (${select} AND ${conditions[kind]} LIMIT ${limit}) AS ${kind}`);
     const messages = await this.#select(parts.join(' UNION ALL '), ...busyGroups, ...skippedPrefixes);
@@ -243,7 +240,7 @@ export class MessageTable {
    * than fit in `work_mem` or than its statistics predict.
    */
   #keyNotBlockedSql(inRanges: string): string {
-    const blockedRows = `FROM ${this.name} WHERE due > 0 AND ${inRanges}`;
+    const blockedRows = `FROM ${this.sql} WHERE due > 0 AND ${inRanges}`;
     if (this.database.dialect !== 'postgres') return `message_key NOT IN (SELECT message_key ${blockedRows})`;
     return `jsonb_exists((SELECT jsonb_object_agg(message_key, true) ${blockedRows}), message_key) IS NOT TRUE`;
   }
@@ -252,7 +249,7 @@ export class MessageTable {
   async failing(options: { readonly limit?: number }): Promise<readonly FailingMessage[]> {
     const condition = `due > 0 AND attempts > 0 ORDER BY due LIMIT ${readLimitOption('failing', options)}`;
     let remainingLength = MAX_LISTED_LENGTH;
-    return (await this.#select(`SELECT ${COLUMNS} FROM ${this.name} WHERE ${condition}`)).map((message) => {
+    return (await this.#select(`SELECT ${COLUMNS} FROM ${this.sql} WHERE ${condition}`)).map((message) => {
       if (message.text.length > remainingLength) return toFailingMessage(message);
       remainingLength -= message.text.length;
       return this.#withBody(message);
@@ -272,7 +269,7 @@ export class MessageTable {
   async count(condition = '1 = 1'): Promise<MessageCount> {
     await this.#table.checkFormat();
     const failing = 'SUM(CASE WHEN attempts > 0 THEN 1 ELSE 0 END)';
-    const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.name} WHERE ${condition}`;
+    const text = `SELECT COUNT(*) AS waiting, ${failing} AS failing, MIN(added) AS oldest FROM ${this.sql} WHERE ${condition}`;
     const [row] = await this.database.connection((query) => this.run(query, text));
     const waiting = Number(row!['waiting']);
     const oldestMs = waiting === 0 ? 0 : this.database.clock.wall() - Number(row!['oldest']);
@@ -281,7 +278,7 @@ export class MessageTable {
 
   /** The messages of a key whose row id is above `after`, in insertion order. */
   ofKey(key: string, limit: number, after = 0): Promise<readonly StoredMessage[]> {
-    const text = `SELECT ${COLUMNS} FROM ${this.name} WHERE message_key = $1 AND id > ${after} ORDER BY id LIMIT ${limit}`;
+    const text = `SELECT ${COLUMNS} FROM ${this.sql} WHERE message_key = $1 AND id > ${after} ORDER BY id LIMIT ${limit}`;
     return this.#select(text, checkName('key', key));
   }
 
@@ -303,17 +300,17 @@ export class MessageTable {
 
   async remove(messages: readonly StoredMessage[]): Promise<void> {
     if (this.database.dialect !== 'mysql')
-      return this.#write(`DELETE FROM ${this.name} WHERE id IN (${rowIdsOf(messages)})`);
+      return this.#write(`DELETE FROM ${this.sql} WHERE id IN (${rowIdsOf(messages)})`);
     // Delete through a join, because MySQL might otherwise scan, and so lock, the whole table.
     const rowIds = messages.map(({ place: rowId }) => `SELECT ${rowId} AS place`).join(' UNION ALL ');
     await this.#write(
-      `DELETE ${this.name} FROM (${rowIds}) AS places STRAIGHT_JOIN ${this.#tableWithIndexHint} ON id = place`,
+      `DELETE ${this.sql} FROM (${rowIds}) AS places STRAIGHT_JOIN ${this.#tableWithIndexHint} ON id = place`,
     );
   }
 
   /** Delays a message without counting an attempt. */
   async setAside({ place: rowId }: StoredMessage, delayMs: number): Promise<void> {
-    await this.#write(`UPDATE ${this.name} SET due = $2 WHERE id = $1`, rowId, Math.ceil(this.now() + delayMs));
+    await this.#write(`UPDATE ${this.sql} SET due = $2 WHERE id = $1`, rowId, Math.ceil(this.now() + delayMs));
   }
 
   /**
@@ -326,7 +323,7 @@ export class MessageTable {
     if (delayMs !== null) observeRetry(this.database.clock, this.name, delayMs, error);
     const reason = storableReason(fullReasonOf(error));
     const failed = { ...message, attempts: message.attempts + 1, due, reason };
-    const text = `UPDATE ${this.name} SET attempts = $2, due = $3, reason = $4 WHERE id = $1`;
+    const text = `UPDATE ${this.sql} SET attempts = $2, due = $3, reason = $4 WHERE id = $1`;
     await this.#write(text, message.place, failed.attempts, due, reason);
     return this.#withBody(failed);
   }
@@ -351,7 +348,7 @@ export class MessageTable {
    */
   async #changeFailed(id: string, change: (found: readonly StoredMessage[]) => Promise<void>): Promise<boolean> {
     const condition = 'WHERE due > 0 AND attempts > 0 AND message_id = $1';
-    const found = await this.#select(`SELECT ${COLUMNS} FROM ${this.name} ${condition}`, checkName('id', id));
+    const found = await this.#select(`SELECT ${COLUMNS} FROM ${this.sql} ${condition}`, checkName('id', id));
     if (found.length > 0) await change(found);
     this.#notifyListeners();
     return found.length > 0;
@@ -362,7 +359,7 @@ export class MessageTable {
    * inserts.
    */
   get #tableWithIndexHint(): string {
-    return this.database.dialect === 'mysql' ? `${this.name} FORCE INDEX (PRIMARY)` : this.name;
+    return this.database.dialect === 'mysql' ? `${this.sql} FORCE INDEX (PRIMARY)` : this.sql;
   }
 
   async #write(text: string, ...values: readonly unknown[]): Promise<void> {
@@ -374,9 +371,9 @@ export class MessageTable {
     return (await scopeToCall(this.database).connection((query) => this.run(query, text, ...values))).map(toMessage);
   }
 
-  protected run(query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
-    return statement(this.database.dialect, text)(query, ...values);
-  }
+  /** Runs a statement, in which `OWN_SCHEMA` stands for the schema of this table and its lease table. */
+  readonly run = (query: DriverQuery, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> =>
+    this.#table.statement(text)(query, ...values);
 }
 
 /** SQL conditions that the body has none of the prefixes, which are the parameters from `firstParameter` on. */
@@ -414,11 +411,14 @@ export function toMessage(row: Row): StoredMessage {
   };
 }
 
-/** The JSON of a body. @throws InvalidOptionError; QuorateError with code `too-large` */
-export function encodeMessageBody(body: unknown, place: string, owner: WarningOwner): string {
-  const target = { label: `the body of a message in ${place}`, owner, isTyped: true };
-  const text = encodeJson<string | undefined>(body, target, JSON.stringify);
-  if (text === undefined) throw new InvalidOptionError('body', body, 'data that JSON can hold');
+/**
+ * The JSON of a body. Other systems read it, so a `Date` is a plain ISO string.
+ *
+ * @throws InvalidOptionError; QuorateError with code `not-encodable` or `too-large`
+ */
+export function encodeMessageBody(body: unknown): string {
+  if (body === undefined) throw new InvalidOptionError('body', body, 'data that JSON can hold');
+  const text = toJsonText(body);
   if (text.length <= MAX_TEXT_LENGTH) return text;
   const problem = `the body has ${text.length} characters of JSON, but the limit is ${MAX_TEXT_LENGTH}`;
   throw new QuorateError('too-large', `${problem}; store the data elsewhere, and send a reference`);

@@ -2,7 +2,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { isError } from '../../../base/core/reason.ts';
-import { warnerOf, warnOnce as warnProcessOnce, type WarningOwner, type WarnOnce } from '../../../base/core/report.ts';
 import { failedStatusOf, retryAfterHeaderOf } from '../../../base/core/response.ts';
 import { parseRetryAfter, systemRandom } from '../../../base/core/system.ts';
 import { tracingChannel, type TracedWork } from '../../../io/requests/traced.ts';
@@ -54,13 +53,8 @@ export function randomId(): string {
  *
  * @throws QuorateError with code `not-received`
  */
-export function throwIfErrorResponse(
-  answer: unknown,
-  clock: Clock,
-  warnOnce?: WarnOnce,
-  name = 'a send function',
-): void {
-  warnIfRedirected(name, answer, warnOnce);
+export function throwIfErrorResponse(answer: unknown, clock: Clock): void {
+  throwIfRedirected(answer);
   if (isError(answer)) throw answer;
   // Any object with `ok: false` counts as a failure, because some SDKs report errors that way.
   const { ok, status = failedStatusOf(answer) } = Object(answer) as Partial<Response>;
@@ -73,16 +67,17 @@ export function throwIfErrorResponse(
 }
 
 /**
- * Warns if a successful response followed a redirect, which may have dropped the request body. This is not treated as a
- * failure, because statuses 307 and 308 keep the body, and the response does not show which status was used.
+ * Throws if a response came through a redirect, which may have dropped the request body. Statuses 307 and 308 keep the
+ * body, but the response does not show which status was used.
+ *
+ * @throws QuorateError with code `not-received`
  */
-export function warnIfRedirected(name: string, answer: unknown, owner: WarningOwner = warnProcessOnce): void {
-  const { ok, redirected, url } = Object(answer) as Partial<Response>;
-  if (ok !== true || redirected !== true) return;
-  const problem = `${name} followed a redirect`;
+export function throwIfRedirected(answer: unknown): void {
+  const { redirected, url } = Object(answer) as Partial<Response>;
+  if (redirected !== true) return;
   const risk = 'after status 301, 302 or 303, fetch turns a POST into a GET without its body';
   const remedy = "use the final URL, and pass redirect: 'manual' to fetch";
-  warnerOf(owner)(problem, 'invalid-option', () => `${problem} to ${originOf(String(url))}; ${risk}; ${remedy}`);
+  throw new QuorateError('not-received', `the request was redirected to ${originOf(String(url))}; ${risk}; ${remedy}`);
 }
 
 /** The scheme and host of a URL. Any other string is returned unchanged. */

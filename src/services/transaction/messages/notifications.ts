@@ -1,7 +1,6 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { createWarnOnce } from '../../../base/core/report.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { decideRetry } from '../../../base/waiting/retry-decision.ts';
 import type { Database } from '../../../io/sql/database.ts';
@@ -24,10 +23,10 @@ export interface NewNotice<Body = unknown> {
   readonly to: string;
   /** The subject of the notification, such as the id of an order. At most 128 characters. */
   readonly about: string;
-  /** The content of the notification, sent as JSON. */
+  /** The content of the notification, sent as JSON. A `Date` arrives as its ISO string. */
   readonly body: Body;
   /**
-   * The notification's id. Adding a notification again with the same id does nothing, so each receiver needs its own.
+   * The notification's id. Adding it again for the same receiver does nothing. Each receiver needs its own id.
    *
    * @defaultValue a random id
    */
@@ -95,7 +94,7 @@ export interface NotificationRelayOptions extends RelayOptions {
 
 /**
  * Sends a notification. The notification counts as received unless the function throws, or resolves with a `Response`
- * that is not `ok`. If receivers must reply with a specific string, such as `success`, throw on any other reply.
+ * that is not `ok` or was redirected. If receivers must reply with a specific string, such as `success`, throw on any other reply.
  */
 export type SendNotice<Body = unknown> = (notice: Notice<Body>, options: { readonly signal: AbortSignal }) => unknown;
 
@@ -146,23 +145,20 @@ export class Notifications {
    *
    * @param query - runs a statement in that transaction
    * @returns the id of the notification
-   * @throws InvalidOptionError; QuorateError with code `too-large` or `missing-table`
+   * @throws InvalidOptionError; QuorateError with code `not-encodable`, `too-large` or `missing-table`
+   * @throws QuorateError with code `id-reused` if a notification for another receiver has this id
    */
   async add(query: DriverQuery, notice: NewNotice): Promise<string> {
     const { to, about, body, id = randomId() } = checkOptions('notice', notice, 'an object with to, about and body');
     if (typeof to !== 'string' || to === '') throw new InvalidOptionError('to', to, 'a string, such as a URL');
-    const { name, database } = this.#table;
-    encodeMessageBody(body, name, database.warnOnce); // refuses a body that would be left out
-    const text = encodeMessageBody({ to, body }, name, database.warnOnce);
+    encodeMessageBody(body); // refuses a body that would be left out
+    const text = encodeMessageBody({ to, body });
     const due = this.#table.now();
     if (await this.#table.insert(query, { id, key: about, text, due })) return id;
     const stored = await this.#table.textOf(query, id);
-    if (stored !== undefined && (JSON.parse(stored) as NewNotice).to !== to) {
-      const problem = `${this.#table.name} has a notification with the same id for another receiver`;
-      const describe = (): string => `notification ${id} is not added: ${problem}; give each receiver its own id`;
-      this.#table.database.warnOnce(problem, 'invalid-option', describe);
-    }
-    return id;
+    if (stored !== undefined && (JSON.parse(stored) as NewNotice).to === to) return id;
+    const problem = `${this.#table.name} already has the notification ${id}, but not for this receiver`;
+    throw new QuorateError('id-reused', `${problem}; give each receiver its own id, such as EVENT-RECEIVER`);
   }
 
   /**
@@ -181,7 +177,6 @@ export class Notifications {
     const reportPostponed = failureReporter(this.#table, options, 'is sent again later');
     const reportGivenUp = failureReporter(this.#table, options, 'is given up');
     const retries = { ...BACK_OFF, pausesMs: [...pausesMs], maxAttempts: pausesMs.length + 1, retriesFinal: true };
-    const warnOnce = createWarnOnce(options);
     const work: RelayWork = {
       send: async (message, signal) => {
         const { id, about, to, body, sequence } = toStatus(message);
@@ -189,7 +184,7 @@ export class Notifications {
         const notice = { id, about, to, body: body as Body, sequence, attempt, text: JSON.stringify(body) };
         const headers = await headersOf(notice, Math.floor(clock.wall() / 1000), sign);
         const answer = await send({ ...notice, headers }, { signal });
-        throwIfErrorResponse(answer, clock, warnOnce, `the send function of ${this.#table.name}`);
+        throwIfErrorResponse(answer, clock);
       },
       receiverOf: (message) => originOf(toStatus(message).to),
       laneOf: ({ text }) => HOST_PREFIX.exec(text)?.[0] ?? text.slice(0, 100),
@@ -278,8 +273,5 @@ async function headersOf(
     'webhook-sequence': String(sequence),
   };
   if (sign === undefined) return headers;
-  // Compatibility: a one-parameter function does not get the notice, so that `(content, secret = KEY) => …` keeps its
-  // default.
-  const noticeArgument = sign.length === 1 ? undefined : notice;
-  return { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`, noticeArgument!) };
+  return { ...headers, 'webhook-signature': await sign(`${id}.${seconds}.${text}`, notice) };
 }

@@ -5,7 +5,6 @@
 import { sharedSymbol } from '../../../base/core/copies.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { createWarnOnce } from '../../../base/core/report.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { onAbort } from '../../../base/waiting/index.ts';
 import { trace } from '../../../io/requests/traced.ts';
@@ -39,7 +38,7 @@ export interface OutboxOptions {
   readonly notify?: boolean;
   /**
    * Whether messages keep the trace in which they were added, in the column `traceparent`. `createTable` adds the
-   * column if it is missing. Processes without this option, and older versions, can use the same table. In your own
+   * column if it is missing. Processes without this option can use the same table. In your own
    * migrations, run `ALTER TABLE quorate_outbox ADD COLUMN traceparent text`.
    *
    * @defaultValue `false`: the table needs no such column
@@ -55,14 +54,18 @@ export interface OutboxMessage<Body = unknown> {
    */
   readonly key: string;
   /**
-   * The content of the message, stored as JSON of at most a million characters. A `Map` or `Set` is refused.
+   * The content of the message, stored as JSON of at most a million characters. A `Date` arrives as its ISO
+   * string. What JSON cannot hold, such as a `Map`, bytes or `NaN`, is refused.
    */
   readonly body: Body;
   /** The message's id, by which receivers detect duplicates. At most 128 characters. @defaultValue a random id */
   readonly id?: string;
 }
 
-/** Sends a message. If it throws, or resolves with a `Response` that is not `ok`, the message is sent again later. */
+/**
+ * Sends a message. If it throws, or resolves with a `Response` that is not `ok` or was redirected, the message is sent
+ * again later.
+ */
 export type SendMessage<Body = unknown> = (
   message: Message<Body>,
   options: { readonly signal: AbortSignal },
@@ -86,8 +89,8 @@ export type OutboxRelayOptions = RelayOptions &
      * messages, and reports `relay-conflict`. It takes over when all relays with the other name have ended, so a
      * rolling deploy can change the target. Stop a relay that was started by mistake before you restart the right ones.
      *
-     * A relay without a target shares the messages with any other. The default names no server, so set a target if two
-     * servers of one kind have the same stream or queue.
+     * Relays without a target share the messages only with each other. The default names no server, so set a target if
+     * two servers of one kind have the same stream or queue.
      *
      * @defaultValue the stream of `toStream`, or the queue or exchange of `toRabbitMq`; none for your own function
      */
@@ -142,11 +145,11 @@ export class Outbox {
    *
    * @param query - runs a statement in that transaction
    * @returns the id of the message
-   * @throws InvalidOptionError; QuorateError with code `too-large` or `missing-table`
+   * @throws InvalidOptionError; QuorateError with code `not-encodable`, `too-large` or `missing-table`
    */
   async add(query: DriverQuery, message: OutboxMessage): Promise<string> {
     const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
-    const text = encodeMessageBody(body, this.#table.name, this.database.warnOnce);
+    const text = encodeMessageBody(body);
     const traceContext: TracedMessage = { id, name: this.#table.name };
     await trace(traced.outbox, traceContext, () =>
       this.#table.insert(query, { id, key, text, traceparent: traceContext.traceparent }),
@@ -167,7 +170,6 @@ export class Outbox {
     const target = resolveTarget(send, options.target);
     const localRelay = { table: this.#table.name, target };
     const runningRelays = checkLocalRelays(this.database, localRelay);
-    const warnOnce = createWarnOnce(options);
     const work: RelayWork = {
       send: ({ id, key, text, attempts, traceparent }, signal) => {
         const traceContext: TracedMessage = { id, name: this.#table.name, traceparent };
@@ -175,7 +177,7 @@ export class Outbox {
           const message = { id, key, body: JSON.parse(text) as Body, attempt: attempts + 1 };
           const { traceparent } = traceContext;
           const answer = await send(traceparent === undefined ? message : { ...message, traceparent }, { signal });
-          throwIfErrorResponse(answer, this.database.clock, warnOnce, `the send function of ${this.#table.name}`);
+          throwIfErrorResponse(answer, this.database.clock);
         });
       },
       keepsOrder: true,

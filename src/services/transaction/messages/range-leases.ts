@@ -10,8 +10,7 @@ import { autocommitWrite } from '../../../io/sql/autocommit.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { Query, Row } from '../../../io/sql/query.ts';
 import { scopeToCall } from '../../../io/sql/pool-share.ts';
-import { statement } from '../../../io/sql/statement.ts';
-import { inAppSchema, SqlTable, type ColumnTypes } from '../../../io/sql/table.ts';
+import { inAppSchema, OWN_SCHEMA, SqlTable, type ColumnTypes } from '../../../io/sql/table.ts';
 
 /**
  * A row of the lease table: the lease of a range, or a relay's presence (then `name` equals `owner`). A live owner
@@ -40,6 +39,15 @@ interface RangeLeaseOptions {
   readonly objection?: (relays: readonly string[], hasJoined: boolean) => Error | undefined;
 }
 
+/** The table whose keys are divided. */
+interface LeasedTable {
+  readonly database: Database;
+  /** The name of the lease table. */
+  readonly leases: string;
+  /** Runs a statement, in which `OWN_SCHEMA` stands for the lease table's schema. */
+  readonly run: (query: Query, text: string, ...values: readonly unknown[]) => Promise<readonly Row[]>;
+}
+
 /**
  * Divides the ranges of keys among the relays of all processes, by leases in the database. A relay takes over a lease
  * that has not changed for `ttlMs` by its own clock, so clocks need not agree. Each change is a single compare-and-set
@@ -51,6 +59,7 @@ export class RangeLeases {
   readonly #owner: string;
   readonly #ttlMs: number;
   readonly #table: string;
+  readonly #run: LeasedTable['run'];
   readonly #options: RangeLeaseOptions;
   /** The last observed value of each lease, and when that value was first seen. */
   #observedLeases = new Map<string, { readonly lease: Lease; readonly since: number }>();
@@ -59,10 +68,11 @@ export class RangeLeases {
   #renewAt = -Infinity;
 
   /** @param owner - a name that no other relay has */
-  constructor(database: Database, table: string, owner: string, ttlMs: number, options: RangeLeaseOptions = {}) {
+  constructor({ database, leases, run }: LeasedTable, owner: string, ttlMs: number, options: RangeLeaseOptions = {}) {
     this.#database = scopeToCall(database);
     this.#clock = ttlMs > LONG_TTL_MS ? withSkippedTime(database.clock) : database.clock;
-    this.#table = table;
+    this.#table = OWN_SCHEMA + leases;
+    this.#run = run;
     this.#owner = owner;
     this.#ttlMs = ttlMs;
     this.#options = options;
@@ -157,10 +167,6 @@ export class RangeLeases {
     if (leases.length === 0) return;
     const conditions = leases.map(({ renewals }, i) => `(name = $${values.length + i + 1} AND renewals = ${renewals})`);
     await this.#run(query, `${change} WHERE ${conditions.join(' OR ')}`, ...values, ...leases.map(({ name }) => name));
-  }
-
-  #run(query: Query, text: string, ...values: readonly unknown[]): Promise<readonly Row[]> {
-    return statement(this.#database.dialect, text)(query, ...values);
   }
 
   /** Inserts any missing rows, and returns all rows. */

@@ -183,7 +183,7 @@ export class Relay implements AsyncDisposable {
     const owner = `relay ${randomId()}${work.rivals?.suffix ?? ''}`;
     // Others see the last renewal, its expiry and then each other's handovers only at their own renewals.
     observeLease(clock, 2 * ttlMs + 3 * this.#pollMs, () => !this.#hasEnded);
-    this.#leases = new RangeLeases(table.database, table.leases, owner, ttlMs, {
+    this.#leases = new RangeLeases(table, owner, ttlMs, {
       pollMs: this.#pollMs,
       onLost: (lost) =>
         warn(

@@ -29,13 +29,19 @@ export function asAdapter<Marked extends Send>(send: Marked, adapter: Adapter): 
 
 /** A relay's destination, in a form that relays can compare. */
 interface Target {
-  /** A name that is stable across processes and versions, or `undefined` for an unnamed destination. */
-  readonly name: string | undefined;
+  /** A name that is stable across processes and versions. */
+  readonly name: string;
   readonly adapter: Adapter | undefined;
 }
 
 /** A valid target name. It must fit within a relay's name, which has at most 128 characters. */
 const TARGET_NAME_PATTERN = /^[!-~]([ -~]{0,78}[!-~])?$/;
+
+/**
+ * The name that relays without a target share. The space makes it sort before every valid name. Previous release: its
+ * unnamed relays never withdraw, so they must win a tie.
+ */
+const UNNAMED = ' (no target)';
 
 /**
  * Identifies where a relay sends messages.
@@ -47,7 +53,7 @@ export function resolveTarget(send: Send, option: string | undefined): Target {
   if (option !== undefined && !(typeof option === 'string' && TARGET_NAME_PATTERN.test(option)))
     throw new InvalidOptionError('target', option, '1 to 80 printable ASCII characters, without a space at either end');
   const adapter = adapters.get(send);
-  const name = option ?? (adapter && toValidName(adapter.target));
+  const name = option ?? (adapter === undefined ? UNNAMED : toValidName(adapter.target));
   return { name, adapter };
 }
 
@@ -66,7 +72,7 @@ const REMEDY =
 function conflictError(table: string, ownTarget: string, other: string): QuorateError {
   return new QuorateError(
     'relay-conflict',
-    `${table} has a relay to "${other}", but this relay sends to "${ownTarget}": ${REMEDY}`,
+    `${table} has a relay to "${other.trim()}", but this relay sends to "${ownTarget.trim()}": ${REMEDY}`,
   );
 }
 
@@ -89,15 +95,14 @@ export function checkLocalRelays(database: Database, relay: LocalRelay): Set<Loc
   const relays = localRelays.getOrInsertComputed(database, () => new Set());
   const { name } = relay.target;
   for (const { table, target } of relays) {
-    if (table !== relay.table || name === undefined || target.name === undefined) continue;
-    if (target.name !== name) throw conflictError(table, name, target.name);
+    if (table === relay.table && target.name !== name) throw conflictError(table, name, target.name);
   }
   return relays;
 }
 
 /**
- * Detects relays in any process that have a different target. Compatibility: each relay appends its target to its name
- * in the lease table, which older releases treat as part of the name. A relay without a target never conflicts.
+ * Detects relays in any process that have a different target. Each relay appends its target to its name in the lease
+ * table.
  */
 export class TargetGuard {
   /** The suffix of this relay's name. */
@@ -106,7 +111,7 @@ export class TargetGuard {
   readonly #target: Target;
 
   constructor(table: MessageTable, target: Target) {
-    this.suffix = target.name === undefined ? '' : ` to ${target.name}`;
+    this.suffix = ` to ${target.name}`;
     this.#table = table.name;
     this.#target = target;
   }
@@ -120,8 +125,8 @@ export class TargetGuard {
    */
   objection(relays: readonly string[], hasJoined: boolean): Error | undefined {
     const ownTarget = this.#target.name;
-    if (ownTarget === undefined) return undefined;
-    const names = relays.flatMap((relay) => / to (.+)$/.exec(relay)?.[1] ?? []);
+    // Previous release: a relay without a target has no suffix.
+    const names = relays.map((relay) => / to (.+)$/.exec(relay)?.[1] ?? UNNAMED);
     const otherTarget = names.find((name) => (hasJoined ? name < ownTarget : name !== ownTarget));
     return otherTarget === undefined ? undefined : conflictError(this.#table, ownTarget, otherTarget);
   }

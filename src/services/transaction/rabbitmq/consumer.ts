@@ -21,6 +21,7 @@ import type { Query } from '../../../io/sql/query.ts';
 import { checkName } from '../../../io/sql/table.ts';
 import type { Inbox } from '../messages/inbox.ts';
 import type { AmqpMessage, ConnectAmqp } from './amqp.ts';
+import { Publisher } from './publisher.ts';
 import { checkAmqpName, KEY_HEADER, AmqpSession, RECONNECT_BACKOFF } from './session.ts';
 
 /** A message from RabbitMQ. */
@@ -49,10 +50,7 @@ export interface FailedDelivery {
   /** The message's id; `null` if the message has no id. */
   readonly id: string | null;
   readonly attempt: number;
-  /**
-   * Whether the message is rejected. The broker then passes it to the queue's dead letter exchange, or drops it if the
-   * queue has no such exchange.
-   */
+  /** Whether the consumer gives up on the message with this failure, and treats it as `deadLetters` says. */
   readonly isDead: boolean;
   /** The raw content of the message. It is never logged. */
   readonly content: Uint8Array;
@@ -60,8 +58,19 @@ export interface FailedDelivery {
 
 /** Options of {@link consumeRabbitMq}. */
 export interface RabbitMqConsumerOptions extends LogOptions {
-  /** The name of the queue to consume. Declare the queue yourself, with a dead letter exchange. */
+  /** The name of the queue to consume. Declare it yourself, and also its dead letter queue, `QUEUE.dead`. */
   readonly queue: string;
+  /**
+   * What happens to a message that cannot be handled.
+   *
+   * - `'queue'`: the consumer publishes it to the queue `QUEUE.dead`, and acknowledges it once the broker has confirmed
+   *   that. Until then, it holds the message and later messages of its key, reports the error, and retries.
+   * - `'reject'`: the consumer rejects it. The broker passes it to the queue's dead letter exchange, **or drops it** if
+   *   the queue has none.
+   *
+   * @defaultValue `'queue'`
+   */
+  readonly deadLetters?: 'queue' | 'reject';
   /** The inbox that remembers the ids of handled messages. It must be in the database to which the handler writes. */
   readonly inbox: Inbox;
   /** The consumer's name in the inbox. @defaultValue the value of the option `queue` */
@@ -73,8 +82,8 @@ export interface RabbitMqConsumerOptions extends LogOptions {
    */
   readonly prefetch?: number;
   /**
-   * How many times the handler may fail before a message is rejected and the next message of its key proceeds. May be
-   * `Infinity`.
+   * How many times the handler may fail before a message becomes a dead letter and the next message of its key
+   * proceeds. May be `Infinity`.
    *
    * @defaultValue 10
    */
@@ -107,11 +116,11 @@ export interface RabbitMqConsumerStatus {
   readonly handled: number;
   /** The number of attempts that failed and led to a retry. */
   readonly retried: number;
-  /** The number of rejected messages. */
+  /** The number of messages that were moved to the dead letter queue, or rejected. */
   readonly dead: number;
   /**
-   * Why the consumer is not subscribed, and the last error of each message that it is retrying. The error of a rejected
-   * message stays until the next message is handled. Empty when all is well, and after `close`.
+   * Why the consumer is not subscribed, and the last error of each message that it is retrying. The error of a dead
+   * letter stays until the next message is handled. Empty when all is well, and after `close`.
    */
   readonly problems: readonly string[];
 }
@@ -120,7 +129,7 @@ export interface RabbitMqConsumerStatus {
 interface ConsumerActivity {
   isSubscribed: boolean;
   readonly counts: { handled: number; retried: number; dead: number };
-  readonly problems: Map<'connection' | 'rejected' | AmqpMessage, string>;
+  readonly problems: Map<'connection' | 'dead' | AmqpMessage, string>;
 }
 
 /**
@@ -142,8 +151,8 @@ export interface RunningRabbitMqConsumer extends RabbitMqConsumer {
   status(): RabbitMqConsumerStatus;
 }
 
-/** How long it may take to connect, and to subscribe, in milliseconds. */
-const CONNECT_TIMEOUT_MS = 10_000;
+/** How long it may take to connect, to subscribe, and to publish a dead letter, in milliseconds. */
+const TIMEOUT_MS = 10_000;
 
 /**
  * Handles each message of a queue once, by its id, and acknowledges it after the commit. In one process, messages with
@@ -192,15 +201,17 @@ interface ConsumerSettings extends Required<Omit<RabbitMqConsumerOptions, 'onErr
 
 function resolveSettings(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): ConsumerSettings {
   const { queue, inbox, consumer = queue } = checkOptions('options', options, 'an object with queue and inbox');
-  const keys = 'queue inbox consumer prefetch maxAttempts backoffMs maxBackoffMs drainMs onError log clock';
+  const keys = 'queue deadLetters inbox consumer prefetch maxAttempts backoffMs maxBackoffMs drainMs onError log clock';
   checkOptionKeys('consumeRabbitMq', options, keys);
   const { prefetch = 32, maxAttempts = 10, backoffMs = 1000, drainMs = 8000, clock = systemClock } = options;
-  const { maxBackoffMs = Math.max(60_000, backoffMs) } = options;
+  const { maxBackoffMs = Math.max(60_000, backoffMs), deadLetters = 'queue' } = options;
+  if (deadLetters !== 'queue' && deadLetters !== 'reject')
+    throw new InvalidOptionError('deadLetters', deadLetters, "'queue' or 'reject'");
   if (typeof (inbox as Partial<Inbox> | undefined)?.run !== 'function')
     throw new InvalidOptionError('inbox', inbox, 'an Inbox');
   const fieldsOf = ({ id, attempt, isDead }: FailedDelivery) => ({ id, attempt, isDead });
   return {
-    ...{ inbox, handler, clock },
+    ...{ inbox, handler, clock, deadLetters },
     queue: checkAmqpName('queue', queue),
     consumer: checkName('consumer', consumer),
     prefetch: checkNumber('prefetch', prefetch, { min: 1, max: 65_535 }),
@@ -221,11 +232,15 @@ async function consume(
   closing: AbortSignal,
   onSubscribed: (subscription: Subscription) => void,
 ): Promise<void> {
+  // Dead letters get their own connection. The broker closes a channel that may not publish, and blocks a publishing
+  // connection when it is short of memory. Either would stop the subscription.
+  const publisher = new Publisher(connect, settings.clock, TIMEOUT_MS);
   for (let failures = 1; !closing.aborted; failures++) {
     let subscription: Subscription | undefined;
     try {
       subscription = new Subscription(
-        await AmqpSession.open(connect, settings.clock, CONNECT_TIMEOUT_MS, closing),
+        await AmqpSession.open(connect, settings.clock, TIMEOUT_MS, closing),
+        publisher,
         settings,
         activity,
         closing,
@@ -246,6 +261,7 @@ async function consume(
     await subscription?.end();
     await sleepInBackground(settings.clock, backOffMs(RECONNECT_BACKOFF, failures), closing);
   }
+  await publisher.close();
 }
 
 type ParsedMessage = Omit<RabbitMqMessage, 'attempt'> & { readonly traceparent: string | undefined };
@@ -256,6 +272,7 @@ type ParsedMessage = Omit<RabbitMqMessage, 'attempt'> & { readonly traceparent: 
  */
 class Subscription {
   readonly #session: AmqpSession;
+  readonly #publisher: Publisher;
   readonly #settings: ConsumerSettings;
   readonly #activity: ConsumerActivity;
   /** Aborts when no more attempts may begin. */
@@ -270,9 +287,16 @@ class Subscription {
   readonly #keyLocks = new KeyedMutex<unknown>('messages of one key', Infinity);
   readonly #unfinished = new Set<Promise<unknown>>();
 
-  constructor(session: AmqpSession, settings: ConsumerSettings, activity: ConsumerActivity, closing: AbortSignal) {
+  constructor(
+    session: AmqpSession,
+    publisher: Publisher,
+    settings: ConsumerSettings,
+    activity: ConsumerActivity,
+    closing: AbortSignal,
+  ) {
     this.#activity = activity;
     this.#session = session;
+    this.#publisher = publisher;
     this.#settings = settings;
     this.#runner = new Runner({ ...settings, name: `the handler of the queue ${settings.queue}`, timeoutMs: Infinity });
     this.#unlink = [
@@ -289,7 +313,7 @@ class Subscription {
     const { clock, queue, prefetch } = this.#settings;
     const { channel } = this.#session;
     const what = `the subscription to the RabbitMQ queue ${queue}`;
-    await withTimeout({ clock, timeoutMs: CONNECT_TIMEOUT_MS, signal: this.#stopping.signal, what }, async () => {
+    await withTimeout({ clock, timeoutMs: TIMEOUT_MS, signal: this.#stopping.signal, what }, async () => {
       await channel.prefetch(prefetch);
       await channel.consume(queue, (delivery) => this.#receive(delivery));
     });
@@ -324,15 +348,18 @@ class Subscription {
     try {
       message = parseDelivery(delivery);
     } catch (error) {
-      return this.#fail(delivery, error, { attempt: 1, isDead: true });
+      return this.#track(delivery, this.#giveUp(delivery, error, 1));
     }
-    const handled: Promise<unknown> = this.#keyLocks
-      .run(message.key ?? delivery, undefined, () => this.#handle(delivery, message))
-      .then(() => {
-        this.#activity.problems.delete(delivery);
-        this.#unfinished.delete(handled);
-      });
-    this.#unfinished.add(handled);
+    const handle = (): Promise<void> => this.#handle(delivery, message);
+    this.#track(delivery, this.#keyLocks.run(message.key ?? delivery, undefined, handle));
+  }
+
+  #track(delivery: AmqpMessage, work: Promise<void>): void {
+    const finished: Promise<unknown> = work.then(() => {
+      this.#activity.problems.delete(delivery);
+      this.#unfinished.delete(finished);
+    });
+    this.#unfinished.add(finished);
   }
 
   /**
@@ -358,30 +385,60 @@ class Subscription {
           signal.throwIfAborted(); // an aborted handler may have returned early, so do not commit
         });
         this.#activity.counts.handled++;
-        this.#activity.problems.delete('rejected');
+        this.#activity.problems.delete('dead');
         return this.#settle(() => this.#session.channel.ack(delivery));
       } catch (error) {
         if (signal.aborted) return;
         const uncounted = failures - attempt;
         const verdict = decideRetry(error, failures, { ...this.#settings, maxAttempts: maxAttempts + uncounted });
-        const isDead = hasReachedHandler && verdict.isDead;
-        this.#fail(delivery, error, { attempt, isDead });
-        if (isDead) return;
+        if (hasReachedHandler && verdict.isDead) return this.#giveUp(delivery, error, attempt);
+        this.#activity.counts.retried++;
+        this.#report(delivery, error, { attempt, isDead: false });
         if (hasReachedHandler) attempt++;
         await sleepInBackground(clock, verdict.backoffMs, this.#stopping.signal);
       }
     }
   }
 
-  #fail(delivery: AmqpMessage, error: unknown, { attempt, isDead }: Pick<FailedDelivery, 'attempt' | 'isDead'>): void {
-    const { content, properties } = delivery;
-    const { counts, problems } = this.#activity;
-    const id = textOf(properties.messageId) ?? null;
-    counts[isDead ? 'dead' : 'retried']++;
-    problems.delete(delivery);
-    problems.set(isDead ? 'rejected' : delivery, `the message ${id || 'without an id'}: ${reasonOf(error)}`);
-    this.#settings.reportMessage(error, { id, attempt, isDead, content });
-    if (isDead) this.#settle(() => this.#session.channel.reject(delivery, false));
+  /** Makes a message a dead letter. If the subscription ends first, the broker delivers the message again. */
+  async #giveUp(delivery: AmqpMessage, error: unknown, attempt: number): Promise<void> {
+    const { channel } = this.#session;
+    const problem = this.#report(delivery, error, { attempt, isDead: true });
+    if (this.#settings.deadLetters === 'reject') this.#settle(() => channel.reject(delivery, false));
+    else if (await this.#copyToDeadQueue(delivery, attempt)) this.#settle(() => channel.ack(delivery));
+    else return;
+    this.#activity.counts.dead++;
+    this.#activity.problems.set('dead', problem);
+  }
+
+  /** Retries until the dead letter queue has the message. @returns `false` if the subscription stops first */
+  async #copyToDeadQueue(delivery: AmqpMessage, attempt: number): Promise<boolean> {
+    const { queue, clock } = this.#settings;
+    const { signal } = this.#commitsForbidden;
+    const copy = { exchange: '', routingKey: `${queue}.dead`, ...toDeadLetter(delivery) };
+    for (let failures = 1; ; failures++) {
+      try {
+        await this.#publisher.send(copy, signal);
+        return true;
+      } catch (cause) {
+        if (signal.aborted) return false;
+        const problem = `a dead letter stays in ${queue}, because it cannot be moved to ${copy.routingKey}`;
+        const remedy = `the consumer needs that queue and write permission on amq.default, or deadLetters: 'reject' if ${queue} has a dead letter exchange`;
+        const error = new QuorateError('not-received', `${problem}: ${reasonOf(cause)}; ${remedy}`, { cause });
+        this.#report(delivery, error, { attempt, isDead: false });
+      }
+      await sleepInBackground(clock, backOffMs(this.#settings, failures), this.#stopping.signal);
+      if (this.#stopping.signal.aborted) return false;
+    }
+  }
+
+  /** Reports a failure, and lists it in the status. @returns the listed problem */
+  #report(delivery: AmqpMessage, error: unknown, failure: Pick<FailedDelivery, 'attempt' | 'isDead'>): string {
+    const id = textOf(delivery.properties.messageId) ?? null;
+    const problem = `the message ${id || 'without an id'}: ${reasonOf(error)}`;
+    this.#activity.problems.set(delivery, problem);
+    this.#settings.reportMessage(error, { id, ...failure, content: delivery.content });
+    return problem;
   }
 
   #settle(ackOrReject: () => void): void {
@@ -407,6 +464,16 @@ function parseDelivery({ content, properties: { messageId, headers } }: AmqpMess
     const reason = isQuorateError(cause) ? reasonOf(cause) : 'its content is not JSON in UTF-8';
     throw new MalformedError(`a message from RabbitMQ cannot be handled: ${reason}`);
   }
+}
+
+/**
+ * Copies a message without the properties that the broker would act on again. The copy would expire with `expiration`,
+ * be refused with another user's `userId`, and reach further queues with the header `CC`.
+ */
+function toDeadLetter({ content, properties }: AmqpMessage): AmqpMessage {
+  const headers = Object.fromEntries(Object.entries(properties.headers ?? {}).filter(([name]) => name !== 'CC'));
+  const copied = { ...properties, headers, expiration: undefined, userId: undefined };
+  return { content, properties: copied };
 }
 
 function textOf(value: unknown): string | undefined {

@@ -2,7 +2,6 @@ import { Buffer } from 'node:buffer';
 import type { Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { warnOnce } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import {
   backOffMs,
@@ -73,7 +72,7 @@ export function toRabbitMq<Body = unknown>(
   const { target, exchange, routingKeyOf } = routeOf(options);
   const publisher = new Publisher(connect, clock, checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }));
   const send = async (message: Message<Body>, callOptions?: CallOptions): Promise<void> =>
-    publisher.send({ exchange, routingKey: routingKeyOf(message), message }, callOptions?.signal);
+    publisher.send({ exchange, routingKey: routingKeyOf(message), ...toAmqpMessage(message) }, callOptions?.signal);
   const close = (): Promise<void> => publisher.close();
   return asAdapter(Object.assign(send, { close, [Symbol.asyncDispose]: close }), {
     target,
@@ -99,14 +98,19 @@ function routeOf<Body>({ queue, exchange, routingKey }: ToRabbitMqOptions<Body>)
   return { target, exchange, routingKeyOf };
 }
 
-interface RoutedMessage {
+function toAmqpMessage({ id, key, body, traceparent }: Message): AmqpMessage {
+  const headers = { [KEY_HEADER]: key, ...(traceparent !== undefined && { traceparent }) };
+  const properties = { messageId: checkAmqpName('id', id), headers, contentType: 'application/json' };
+  return { content: Buffer.from(encodeMessageBody(body)), properties };
+}
+
+interface RoutedMessage extends AmqpMessage {
   readonly exchange: string;
   readonly routingKey: string;
-  readonly message: Message;
 }
 
 /** Publishes all messages over one session, and reconnects when it is lost. */
-class Publisher {
+export class Publisher {
   readonly #connect: ConnectAmqp;
   readonly #clock: Clock;
   readonly #timeoutMs: number;
@@ -190,7 +194,7 @@ class Publisher {
 /** Publishes on one session, and matches the broker's confirms and returns to messages. */
 class ConfirmChannel {
   readonly session: AmqpSession;
-  readonly #unconfirmed = new Set<{ readonly id: string; isReturned: boolean }>();
+  readonly #unconfirmed = new Set<{ readonly id: unknown; isReturned: boolean }>();
   /** Set while the broker blocks publishers for lack of memory or disk space. */
   #blocked: { readonly error: Error; readonly ended: PromiseWithResolvers<void> } | undefined;
   /**
@@ -236,16 +240,12 @@ class ConfirmChannel {
     }
   }
 
-  async #publish({ exchange, routingKey, message }: RoutedMessage): Promise<void> {
-    const { id, key, body, traceparent } = message;
-    const headers = { [KEY_HEADER]: key, ...(traceparent !== undefined && { traceparent }) };
-    const messageId = checkAmqpName('id', id);
-    const properties = { messageId, headers, contentType: 'application/json', persistent: true, mandatory: true };
-    const content = Buffer.from(encodeMessageBody(body, 'RabbitMQ', warnOnce));
-    const sent = { id, isReturned: false };
+  async #publish({ exchange, routingKey, content, properties }: RoutedMessage): Promise<void> {
+    const options = { ...properties, persistent: true, mandatory: true };
+    const sent = { id: properties.messageId, isReturned: false };
     this.#unconfirmed.add(sent);
     const refusal = await new Promise((resolve) =>
-      this.session.channel.publish(exchange, routingKey, content, properties, resolve),
+      this.session.channel.publish(exchange, routingKey, content, options, resolve),
     ).finally(() => this.#unconfirmed.delete(sent));
     this.session.lost.throwIfAborted();
     const where =

@@ -3,8 +3,7 @@ import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../..
 import { asOneCall } from '../../../base/core/outcome.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { Query } from '../../../io/sql/query.ts';
-import { statement } from '../../../io/sql/statement.ts';
-import { readLimitOption, storableReason } from '../../../io/sql/table.ts';
+import { OWN_SCHEMA, readLimitOption, storableReason } from '../../../io/sql/table.ts';
 import { preparedBranches, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
 import { checkStore, readDecision, type DecisionStore } from '../decision.ts';
 import { BranchFence } from '../fence.ts';
@@ -38,14 +37,6 @@ export interface XaOptions {
    * @defaultValue 4
    */
   readonly maxKept?: number;
-  /**
-   * In MariaDB and MySQL: the `formatID` of new branches. Pass 1 for MySQL, whose crash recovery may roll back prepared
-   * branches of any other format. Set it in all processes together, then run `FLUSH BINARY LOGS`. Compatibility:
-   * version 0.1.0 of quorate cannot end branches with format 1.
-   *
-   * @defaultValue 7,697,013, quorate's own format number
-   */
-  readonly formatId?: 1;
   /** The name of the table that the branch fence uses. @defaultValue `'quorate_fence'` */
   readonly table?: string;
 }
@@ -115,24 +106,21 @@ export class XaBranches {
   /** Keeps prepared branches on their MySQL connections. `null` for PostgreSQL, where any connection can end them. */
   readonly #pinnedConnections: PinnedConnections | null;
   readonly #admission: Admission;
-  readonly #table: string;
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: XaOptions) {
     const checked = checkOptions('options', options, 'an object with coordinator');
-    checkOptionKeys('XaBranches', checked, 'coordinator lockTimeoutMs maxKept formatId table');
-    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, formatId, table = 'quorate_fence' } = checked;
+    checkOptionKeys('XaBranches', checked, 'coordinator lockTimeoutMs maxKept table');
+    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, table = 'quorate_fence' } = checked;
     if (typeof coordinator !== 'string' || !/^[\w-]{16,36}$/.test(coordinator)) {
       const allowed = 'a UUID, or another random text of 16 to 36 letters, digits, _ and -';
       throw new InvalidOptionError('coordinator', coordinator, allowed);
     }
-    if (formatId !== undefined && formatId !== 1) throw new InvalidOptionError('formatId', formatId, '1, or left out');
     this.#coordinator = coordinator;
-    this.#table = table;
     this.#lockTimeoutMs = checkNumber('lockTimeoutMs', lockTimeoutMs, { min: 1 });
     this.#maxKept = checkNumber('maxKept', maxKept, { min: 0, integer: true });
     this.#fence = new BranchFence(database, { table });
-    this.#engine = createXaEngine(database, table, formatId);
+    this.#engine = createXaEngine(this.#fence);
     this.#admission = Admission.of(database);
     this.#pinnedConnections = database.dialect === 'mysql' ? PinnedConnections.of(database) : null;
   }
@@ -253,9 +241,9 @@ export class XaBranches {
    */
   async settled(options: { readonly limit?: number } = {}): Promise<readonly SettledBranch[]> {
     const limit = readLimitOption('settled', options);
-    const { dialect } = this.#fence.database;
-    const select = `SELECT transaction_id, branch, result FROM ${this.#table} WHERE operation = '${MANUAL_SETTLEMENT}' ORDER BY created DESC LIMIT ${limit}`;
-    const rows = await this.#fence.database.connection((query) => statement(dialect, select)(query));
+    const { sqlTable } = this.#fence;
+    const select = `SELECT transaction_id, branch, result FROM ${OWN_SCHEMA}${sqlTable.name} WHERE operation = '${MANUAL_SETTLEMENT}' ORDER BY created DESC LIMIT ${limit}`;
+    const rows = await this.#fence.database.connection((query) => sqlTable.statement(select)(query));
     return rows.map(({ transaction_id: transaction, branch, result }) => ({
       ...{ transaction: String(transaction), branch: String(branch) },
       ...(JSON.parse(String(result)) as Pick<SettledBranch, 'decision' | 'reason' | 'at'>),
@@ -302,10 +290,9 @@ export class XaBranches {
 const keyOf = ({ coordinator, transaction, branch }: BranchId): string =>
   JSON.stringify([coordinator, transaction, branch]);
 
-function createXaEngine(database: Database, table: string, formatId: number | undefined): XaEngine {
-  const { dialect } = database;
+function createXaEngine({ database: { dialect }, sqlTable }: BranchFence): XaEngine {
   if (dialect === 'postgres') return postgresXa;
-  if (dialect === 'mysql') return mysqlXa(table, formatId);
+  if (dialect === 'mysql') return mysqlXa((query) => sqlTable.qualifiedName(query));
   const allowed = 'PostgreSQL, MariaDB or MySQL: SQLite has no prepared transactions; use AtBranches';
   throw new InvalidOptionError('the database', dialect, allowed);
 }

@@ -5,7 +5,6 @@
 import { crc32 } from '../../../base/core/crc32.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { causesOf } from '../../../base/core/reason.ts';
-import { warn } from '../../../base/core/report.ts';
 import { decoder, encoder } from '../../../base/core/utf8.ts';
 import { withAutocommit } from '../../../io/sql/autocommit.ts';
 import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.ts';
@@ -22,11 +21,11 @@ import {
 } from './engine.ts';
 import type { BranchBounds } from './pinned-connections.ts';
 
-/** The `formatID` that marks this package's XA ids. Compatibility: version 0.1.0 supports only this format. */
-const OWN_FORMAT = 7_697_013;
+/** The `formatID` of new branches. The crash recovery of MySQL may roll back prepared branches of any other format. */
+const FORMAT = 1;
 
-/** The server's default. The crash recovery of MySQL may roll back prepared branches of any other format. */
-const DEFAULT_FORMAT = 1;
+/** Stored format: the `formatID` of branches that releases before 2.0 prepared by default. */
+const OLD_FORMAT = 7_697_013;
 
 /** The maximum size of each of the two parts of an XA id. */
 const MAX_BYTES = 64;
@@ -68,14 +67,12 @@ const textOf = (value: unknown): string => (value instanceof Uint8Array ? decode
 /**
  * The XA engine for MariaDB and MySQL.
  *
- * @param fenceTable - the table whose rows give the age of each branch
- * @param format - the `formatID` of new branches. Branches of both formats are listed and ended
+ * @param fenceTableOf - returns the name of the table whose rows give the age of each branch
  */
-export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
-  const otherFormat = format === OWN_FORMAT ? DEFAULT_FORMAT : OWN_FORMAT;
+export function mysqlXa(fenceTableOf: (query: Query) => Promise<string>): XaEngine {
   return {
     bounds(id, lockTimeoutMs): BranchBounds {
-      const name = xaIdOf(id, format);
+      const name = xaIdOf(id, FORMAT);
       return {
         async begin(query) {
           await lockTimeoutSql.mysql.begin(query, lockTimeoutMs);
@@ -100,7 +97,7 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
         try {
           await query(`XA ${decision === 'commit' ? 'COMMIT' : 'ROLLBACK'} ${name}`);
           // MariaDB reports success but commits nothing while it is cleaning up the branch's connection.
-          return isOwn || decision === 'abort' || (await isCommitted(query, fenceTable, id));
+          return isOwn || decision === 'abort' || (await isCommitted(query, await fenceTableOf(query), id));
         } catch (error) {
           const fault = preparedFaultOf(error);
           if (fault === 'rolled-back') return decision === 'abort';
@@ -108,22 +105,11 @@ export function mysqlXa(fenceTable: string, format = OWN_FORMAT): XaEngine {
           throw error;
         }
       };
-      const end = async (): Promise<boolean> => (await endAs(xaIdOf(id, format))) || endAs(xaIdOf(id, otherFormat));
+      const end = async (): Promise<boolean> => (await endAs(xaIdOf(id, FORMAT))) || endAs(xaIdOf(id, OLD_FORMAT));
       return isOwn ? end() : withAutocommit(query, end);
     },
-    async list(query) {
-      if (format === OWN_FORMAT) await warnOfCrashRollback(query);
-      return withAutocommit(query, () => list(query, fenceTable));
-    },
+    list: (query) => withAutocommit(query, async () => list(query, await fenceTableOf(query))),
   };
-}
-
-async function warnOfCrashRollback(query: Query): Promise<void> {
-  const [row] = await query('SELECT VERSION() AS version, @@log_bin AS has_log');
-  const version = String(row?.['version']);
-  if (version.includes('MariaDB') || parseInt(version, 10) < 9 || Number(row?.['has_log']) !== 1) return;
-  const remedy = 'pass formatId: 1 to XaBranches in all processes together, then run FLUSH BINARY LOGS';
-  warn({}, 'unsafe-setting', `MySQL ${version} may roll back prepared branches after a crash; ${remedy}`);
 }
 
 async function list(query: Query, fenceTable: string): Promise<PreparedBranch[]> {
@@ -168,7 +154,7 @@ async function ageOf(query: Query, table: string, { transaction, branch }: Branc
 }
 
 function parseRecoverRow({ formatID, gtrid_length, data }: Row): BranchId | null {
-  if (![OWN_FORMAT, DEFAULT_FORMAT].includes(Number(formatID))) return null;
+  if (![FORMAT, OLD_FORMAT].includes(Number(formatID))) return null;
   const text = textOf(data);
   const [, coordinator, branch] = /^([\w-]{16,36}):([^:]+)$/.exec(text.slice(Number(gtrid_length))) ?? [];
   if (coordinator === undefined) return null; // other programs use the default format too

@@ -2,6 +2,7 @@ import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../../../src/entries/core.ts';
 import {
   AtBranches,
+  MemoryTransactionStore,
   openCoordinator,
   saga,
   type Branch,
@@ -84,6 +85,17 @@ export function branchCases(fixture: DatabaseFixture): void {
       }
       await add((text) => run(text));
       expect((await rowsOf('accounts'))[0]).toEqual([1, 120, 'Ann']);
+    });
+
+    it('refuses a step whose id an earlier, deleted saga has used', async () => {
+      const store = new MemoryTransactionStore();
+      const bonus = saga('bonus', async (step: Step) => void (await step('credit', credit)));
+      await using sagas = openCoordinator({ store, log() {} });
+      sagas.work([bonus]);
+      await sagas.run(bonus, 'bonus-of-ann');
+      await store.clean(0);
+      await expect(sagas.run(bonus, 'bonus-of-ann')).rejects.toThrow('of an earlier transaction bonus-of-ann');
+      expect((await rowsOf('accounts'))[0]).toEqual([1, 110, 'Ann']);
     });
 
     it('undoes several changes of a row, new rows, deleted rows and changed keys, in reverse order', async () => {

@@ -125,7 +125,7 @@ describe('AT in PostgreSQL', () => {
     });
     const found = await postgres.touchedTables(query, names);
     expect([found[0], values]).toEqual([{ table: 'x', version: '7', isWritten: true }, [['t', 'b']]]);
-    expect(found.map(({ undoWarning: doubt }) => doubt)).toEqual([
+    expect(found.map(({ hazard: doubt }) => doubt)).toEqual([
       undefined,
       expect.stringContaining('replica'),
       expect.stringContaining('truncated'),
@@ -276,7 +276,7 @@ describe('AT in MySQL', () => {
       }),
       names,
     );
-    expect(found.map((one) => [one.table, one.version, one.undoWarning !== undefined])).toEqual([
+    expect(found.map((one) => [one.table, one.version, one.hazard !== undefined])).toEqual([
       ['x', '[{"text":"T"}]', true],
       ['`y z`', '[{"text":"T"}]', false],
     ]);
@@ -384,7 +384,7 @@ describe('AT in MySQL', () => {
       'constraint_schema <>': [{ name: 'k', child: 'y' }],
       "transactions <> 'YES'": [{ name: 'MyISAM' }],
     });
-    expect((await mysql.warnings(query, table)).join()).toMatch(/k of y.*MyISAM/);
+    expect((await mysql.hazards(query, table)).join()).toMatch(/k of y.*MyISAM/);
   });
 
   it('deletes exactly the given changes', () => {

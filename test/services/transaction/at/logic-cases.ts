@@ -11,7 +11,6 @@ export function logicCases(fixture: DatabaseFixture): void {
   const { dialect } = fixture;
   let at: AtBranches;
   const { run, dump, open } = tableHelpers(fixture, () => at);
-  const warnings: string[] = [];
 
   const expectUndone = async (tables: string[], texts: string[], by = at): Promise<void> => {
     const before = await dump(...tables);
@@ -48,7 +47,7 @@ export function logicCases(fixture: DatabaseFixture): void {
   };
 
   beforeAll(async () => {
-    at = new AtBranches(fixture.database, { log: (_: string, message: string) => void warnings.push(message) });
+    at = new AtBranches(fixture.database);
     if (dialect === 'sqlite') await run('PRAGMA foreign_keys = ON');
   });
 
@@ -62,6 +61,8 @@ export function logicCases(fixture: DatabaseFixture): void {
       'INSERT INTO totals VALUES (1, 0)',
     );
     await countVersions('purses');
+    const tables = ['totals', 'purses', 'entries', 'nodes'];
+    for (const table of tables) await at.install(table);
     await trigger(
       'z_book',
       'AFTER INSERT ON entries',
@@ -72,8 +73,6 @@ export function logicCases(fixture: DatabaseFixture): void {
       'AFTER DELETE ON entries',
       'UPDATE purses SET money = money - OLD.amount WHERE id = OLD.purse',
     );
-    const tables = ['totals', 'purses', 'entries', 'nodes'];
-    for (const table of tables) await at.install(table);
     await countVersions('nodes');
     await trigger('tally', 'AFTER UPDATE ON purses', 'UPDATE totals SET changes = changes + 1');
     let undone = 0;
@@ -205,7 +204,7 @@ export function logicCases(fixture: DatabaseFixture): void {
     await run('DELETE FROM users');
   });
 
-  it('undoes an insert even if a trigger forbids deletes (MySQL only warns)', async () => {
+  it('undoes an insert even if a trigger forbids deletes (MySQL refuses the table)', async () => {
     await run('CREATE TABLE ledger (id int PRIMARY KEY)');
     const refuse = {
       postgres: "RAISE 'only inserts'",
@@ -213,26 +212,23 @@ export function logicCases(fixture: DatabaseFixture): void {
       sqlite: "SELECT RAISE(ABORT, 'only inserts')",
     };
     await trigger('no_deletes', 'BEFORE DELETE ON ledger', refuse[dialect]);
+    if (dialect === 'mysql') return expect(at.install('ledger')).rejects.toThrow(/no_deletes.*may refuse an undo/);
     await at.install('ledger');
-    if (dialect === 'mysql') {
-      expect(warnings.at(-1)).toMatch(/no_deletes may refuse an undo/);
-      await expect(new AtBranches(fixture.database, { strict: true }).install('ledger')).rejects.toThrow(/no_deletes/);
-      return;
-    }
     await expectUndone(['ledger'], ['INSERT INTO ledger VALUES (1)']);
     await expect(run('INSERT INTO ledger VALUES (1)', 'DELETE FROM ledger')).rejects.toThrow('only inserts');
   });
 
-  it('undoes an insert even if a delete trigger would violate a constraint (MySQL only warns)', async () => {
+  it('undoes an insert even if a delete trigger would violate a constraint (MySQL refuses the table)', async () => {
     await run(
       'CREATE TABLE quotas (id int PRIMARY KEY, deletes int CHECK (deletes >= 0))',
       'INSERT INTO quotas VALUES (1, 0)',
       'CREATE TABLE drafts (id int PRIMARY KEY)',
     );
     await trigger('use_quota', 'AFTER DELETE ON drafts', 'UPDATE quotas SET deletes = deletes - 1');
-    for (const table of ['quotas', 'drafts']) await at.install(table);
-    if (dialect === 'mysql') expect(warnings.at(-1)).toMatch(/use_quota may break a constraint of quotas/);
-    else await expectUndone(['quotas', 'drafts'], ['INSERT INTO drafts VALUES (1)']);
+    await at.install('quotas');
+    if (dialect === 'mysql') return expect(at.install('drafts')).rejects.toThrow(/use_quota.*constraint of quotas/);
+    await at.install('drafts');
+    await expectUndone(['quotas', 'drafts'], ['INSERT INTO drafts VALUES (1)']);
   });
 
   it('restores a replaced parent row that is updated by triggers on its child table', async () => {
@@ -241,9 +237,9 @@ export function logicCases(fixture: DatabaseFixture): void {
       'CREATE TABLE loads (id int PRIMARY KEY, card int, amount int, FOREIGN KEY (card) REFERENCES cards (id))',
       'INSERT INTO cards VALUES (1, 7)',
     );
+    for (const table of ['cards', 'loads']) await at.install(table);
     await trigger('add_load', 'AFTER INSERT ON loads', 'UPDATE cards SET money = money + NEW.amount');
     await trigger('remove_load', 'AFTER DELETE ON loads', 'UPDATE cards SET money = money - OLD.amount');
-    for (const table of ['cards', 'loads']) await at.install(table);
     // Some servers can replace a referenced row only with foreign key checks off.
     const replace = {
       postgres: ['WITH gone AS (DELETE FROM cards RETURNING id) INSERT INTO cards SELECT id, 7 FROM gone'],
@@ -342,15 +338,18 @@ export function logicCases(fixture: DatabaseFixture): void {
       'CREATE TABLE secrets (id int PRIMARY KEY); ALTER TABLE secrets ENABLE ROW LEVEL SECURITY',
       "CREATE POLICY mine ON secrets USING (current_setting('shop.tenant', true) = 'ann')",
     );
+    await expect(at.install('secrets')).rejects.toThrow(/row security/);
+    const allowUndo = "CREATE POLICY undo ON secrets USING (current_setting('quorate.undoing', true) <> '')";
+    await run(allowUndo);
     await at.install('secrets');
-    expect(warnings.at(-1)).toMatch(/row security/);
     await run('CREATE USER tenant; GRANT ALL ON ALL TABLES IN SCHEMA public TO tenant');
     const pool = new pg.Pool({ host: '127.0.0.1', port: fixture.server!.port, user: 'tenant', database: 'postgres' });
     onTestFinished(() => pool.end());
     const limited = new AtBranches(postgresDatabase(pool), { log() {} });
     const branch = await open(["SET LOCAL shop.tenant = 'ann'", 'INSERT INTO secrets VALUES (1)'], limited);
+    await run('DROP POLICY undo ON secrets');
     await expect(branch.cancel()).rejects.toThrow(/row security hides it/);
-    await run("CREATE POLICY undo ON secrets USING (current_setting('quorate.undoing', true) <> '')");
+    await run(allowUndo);
     await branch.cancel();
     expect(await dump('secrets')).toEqual([[]]);
   });

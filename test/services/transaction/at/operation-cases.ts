@@ -2,7 +2,14 @@ import { createPool, type PoolOptions } from 'mysql2/promise';
 import pg from 'pg';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../../src/base/core/system.ts';
-import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.ts';
+import {
+  AtBranches,
+  mysqlDatabase,
+  Outbox,
+  postgresDatabase,
+  type Database,
+  type Query,
+} from '../../../../src/entries/transaction.ts';
 import type { DatabaseFixture } from '../databases.ts';
 
 export function operationCases(fixture: DatabaseFixture): void {
@@ -17,8 +24,8 @@ export function operationCases(fixture: DatabaseFixture): void {
   let at: AtBranches;
   let warnings: string[];
 
-  const branchesOf = (database: Database, strict = true, table = 'quorate_fence'): AtBranches =>
-    new AtBranches(database, { strict, table, log: (_: string, message: string) => void warnings.push(message) });
+  const branchesOf = (database: Database, table = 'quorate_fence'): AtBranches =>
+    new AtBranches(database, { table, log: (_: string, message: string) => void warnings.push(message) });
   const run = async (...texts: string[]): Promise<void> => {
     for (const text of texts) await fixture.database.connection((query) => query(text));
   };
@@ -97,12 +104,10 @@ export function operationCases(fixture: DatabaseFixture): void {
     await expectUndone(at, 'renamed');
   });
 
-  it('rejects, or warns of, a cascade added after install that it cannot record', async () => {
+  it('rejects a cascade added after install that it cannot record', async () => {
     await expectUndone();
     await run(`CREATE TABLE keyless (item int, FOREIGN KEY (item) REFERENCES ${t} (id) ON DELETE CASCADE)`);
     await expect(open(afterMigration())).rejects.toThrow(/keyless/);
-    await expectUndone(branchesOf(fixture.database, false));
-    expect(warnings.join()).toMatch(/keyless/);
   });
 
   it('undoes a branch after its table is installed under an alias, without recreating triggers', async () => {
@@ -112,6 +117,30 @@ export function operationCases(fixture: DatabaseFixture): void {
     const cancel = await open();
     expect(await rows('quorate_undo')).toContainEqual(expect.objectContaining({ table_name: spelling }));
     await cancel();
+  });
+
+  it('refuses to install a table whose changes cascade to a table without a primary key', async () => {
+    await run(`CREATE TABLE tags (item int, FOREIGN KEY (item) REFERENCES ${t} (id) ON DELETE CASCADE)`);
+    await expect(at.install(t)).rejects.toMatchObject({
+      code: 'invalid-option',
+      message: expect.stringContaining('tags'),
+    });
+  });
+
+  it('refuses a branch after its table has gained a trigger that writes to a table that is not installed', async () => {
+    await expectUndone();
+    await run('CREATE TABLE audit (id int PRIMARY KEY)');
+    const [trigger, body] = [
+      `CREATE TRIGGER audits AFTER DELETE ON ${t} FOR EACH ROW`,
+      'INSERT INTO audit VALUES (1);',
+    ];
+    if (dialect !== 'postgres') await run(`${trigger} BEGIN ${body} END`);
+    else {
+      await run(`CREATE FUNCTION audits() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN ${body} RETURN NULL; END $$`);
+      await run(`${trigger} EXECUTE FUNCTION audits()`);
+    }
+    await expect(open(afterMigration())).rejects.toThrow(/audit.*install/);
+    expect(await rows('audit')).toEqual([]);
   });
 
   if (dialect === 'sqlite') return;
@@ -160,7 +189,6 @@ export function operationCases(fixture: DatabaseFixture): void {
     await run('CREATE SCHEMA other');
     const other = branchesOf(
       connectWith(dialect === 'mysql' ? 'USE other' : 'SET search_path = other, public'),
-      true,
       'other.quorate_fence',
     );
     const name = `${dialect === 'mysql' ? 'test' : 'public'}.${t}`;
@@ -201,6 +229,67 @@ export function operationCases(fixture: DatabaseFixture): void {
       const context = { transaction: 'truncate', branch: 'b', signal: new AbortController().signal };
       await expect(at.branch((query) => query('TRUNCATE part')).run(context)).rejects.toThrow(/use DELETE/);
       expect(await rows('parted')).toHaveLength(2);
+    });
+
+    const runBranch = (work: (query: Query) => Promise<unknown>, by = at) =>
+      by.branch(work).run({ transaction: `t${++count}`, branch: 'b', signal: new AbortController().signal });
+
+    it.each(['DELETE FROM', 'TRUNCATE'])(
+      'refuses a branch that runs %s on a table that is not installed',
+      async (verb) => {
+        await create(`plain_${t}`);
+        const refused = runBranch((query) => query(`${verb} plain_${t}`));
+        await expect(refused).rejects.toMatchObject({ code: 'invalid-option', outcome: 'failed' });
+        expect(await rows(`plain_${t}`)).toHaveLength(2);
+      },
+    );
+
+    it('lets a branch read and lock tables that are not installed, and write to a temporary table', async () => {
+      await create('looked_up');
+      await runBranch(async (query) => {
+        await query('SELECT * FROM looked_up FOR UPDATE');
+        await query('LOCK TABLE looked_up');
+        await query('CREATE TEMP TABLE scratch ON COMMIT DROP AS SELECT 1 AS v');
+        await query('UPDATE scratch SET v = 2');
+      });
+    });
+
+    it('lets a branch write to a fence and an outbox that have custom names', async () => {
+      const branches = branchesOf(fixture.database, 'steps');
+      const outbox = new Outbox(fixture.database, { table: 'events' });
+      await run(...branches.schema);
+      await outbox.createTable();
+      await runBranch((query) => outbox.add(query, { key: 'k', body: 1 }), branches);
+    });
+
+    it('lets a trigger that checks for an undo write to a table that is not installed', async () => {
+      await run(
+        'CREATE TABLE history (id int)',
+        'CREATE FUNCTION keeps() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO history VALUES (OLD.id); RETURN NULL; END $$',
+        `CREATE TRIGGER keeps AFTER DELETE ON ${t} FOR EACH ROW
+          WHEN (COALESCE(current_setting('quorate.undoing', true), '') = '') EXECUTE FUNCTION keeps()`,
+      );
+      await at.install(t);
+      await expectUndone();
+      expect(await rows('history')).toEqual([{ id: 2 }]);
+    });
+
+    it('undoes a branch on a partition that is installed without its parent', async () => {
+      await run(
+        'CREATE TABLE whole (id int PRIMARY KEY, v int) PARTITION BY RANGE (id)',
+        'CREATE TABLE piece PARTITION OF whole DEFAULT',
+        'INSERT INTO whole VALUES (1, 1), (2, 2)',
+      );
+      await at.install('piece');
+      await expectUndone(at, 'whole');
+    });
+
+    it('accepts a write that changes no row of an installed table in a later schema of the path', async () => {
+      await run('CREATE SCHEMA later');
+      await create('later.goods');
+      const branches = branchesOf(connectWith('SET search_path = public, later'), 'public.quorate_fence');
+      await branches.install('goods');
+      await runBranch((query) => query('DELETE FROM goods WHERE id = 9'), branches);
     });
 
     it('migrates row images when a column changes to a type that has no cast', async () => {

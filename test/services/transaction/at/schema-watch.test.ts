@@ -9,7 +9,7 @@ import { driverError, scriptedDatabase } from '../scripted-database.ts';
 
 const tables = ['x', 'y', 'z'].map((text) => parseName('mysql', text));
 
-function start(isStrict = false, lost: TableName[] | null = []) {
+function start(lost: TableName[] | null = []) {
   const { database, query, clock } = scriptedDatabase('mysql');
   const seen = tables.map(({ table }) => ({ table, version: '1', isWritten: true }));
   const outdated = new Set<string>();
@@ -17,10 +17,9 @@ function start(isStrict = false, lost: TableName[] | null = []) {
   const installer = {
     review: vi.fn(async (_: unknown, name: TableName) => ({
       outdated: outdated.has(name.table) ? [name] : [],
-      warnings: [],
+      problems: [],
     })),
     update: vi.fn(async ({ table }: TableName) => outdated.delete(table)),
-    refuseOrWarn: vi.fn(),
     warnInexact: vi.fn(),
     warn: vi.fn(),
   };
@@ -31,11 +30,11 @@ function start(isStrict = false, lost: TableName[] | null = []) {
     withoutTriggers: async () => lost,
     unmetRequirement: async (_: unknown, { table }: TableName) =>
       cascading.has(table) ? 'without cascades' : undefined,
-    warnings: async () => [],
+    hazards: async () => [],
     dependentTable: async (_: unknown, _table: unknown, seqs: readonly string[]) =>
       seqs.length > 0 ? 'notes' : undefined,
   };
-  const watch = new SchemaWatch(database, dialect, installer as unknown as Installer, isStrict);
+  const watch = new SchemaWatch(database, dialect, installer as unknown as Installer);
   const run = () => watch.withCurrentTables(() => watch.check(query, { transaction: 't', branch: 'b' }));
   /** Checks the undo of a change of the row with key 1 in each table. */
   const undo = (newKey = '1') => {
@@ -45,7 +44,7 @@ function start(isStrict = false, lost: TableName[] | null = []) {
   return { cascading, undo, clock, seen, outdated, installer, watch, run };
 }
 
-it.each([{ version: '2' }, { isWritten: false }, { undoWarning: 'off' }])(
+it.each([{ version: '2' }, { isWritten: false }])(
   "when one table's metadata changes to %j, only that table is checked again",
   async (change) => {
     const { seen, installer, run } = start();
@@ -57,7 +56,7 @@ it.each([{ version: '2' }, { isWritten: false }, { undoWarning: 'off' }])(
 );
 
 it('branches reinstall lost triggers and recheck all tables at most once a minute', async () => {
-  const { clock, installer, run } = start(false, tables);
+  const { clock, installer, run } = start(tables);
   for (const [ms, calls] of [
     [0, 3],
     [59_999, 3],
@@ -69,21 +68,22 @@ it('branches reinstall lost triggers and recheck all tables at most once a minut
   }
 });
 
-it.each([
-  [true, driverError(1142), 'rejected', 0],
-  [false, driverError(1142), 'fulfilled', 1],
-  [false, driverError(1205), 'rejected', 0],
-  [false, new QuorateError('table-in-use', 'busy'), 'rejected', 0],
-])(
-  "with `strict: %s`, if installing the triggers fails with %s, the branch's promise is %s",
-  async (isStrict, error, status, warnings) => {
-    const { outdated, installer, run } = start(isStrict);
+it.each([driverError(1142), driverError(1205), new QuorateError('table-in-use', 'busy')])(
+  'a branch fails if reinstalling its table fails with %s',
+  async (error) => {
+    const { outdated, installer, run } = start();
     outdated.add('y');
     installer.update.mockRejectedValue(error);
-    expect(await Promise.allSettled([run()])).toMatchObject([{ status }]);
-    expect(installer.warnInexact).toHaveBeenCalledTimes(warnings);
+    await expect(run()).rejects.toBe(error);
   },
 );
+
+it('a branch is refused if its connection has a hazard, even on a table that was checked before', async () => {
+  const { seen, run } = start();
+  await run();
+  Object.assign(seen[2]!, { hazard: 'triggers are off' });
+  await expect(run()).rejects.toThrow('triggers are off');
+});
 
 it.each([
   ["too long for 'old_c'", 2, 0],
@@ -101,7 +101,7 @@ it('a branch does not retry after a missing-column error if its table cannot be 
   outdated.add('x');
   installer.update.mockRejectedValue(driverError(1142));
   const work = vi.fn(() => Promise.reject(driverError(1054)));
-  await expect(watch.withCurrentTables(work)).rejects.toThrow('1054');
+  await expect(watch.withCurrentTables(work)).rejects.toThrow('1142');
   expect([work.mock.calls.length, installer.update.mock.calls.length]).toEqual([1, 1]);
 });
 
@@ -114,7 +114,7 @@ it('a branch gives up on a table that stays outdated', async () => {
 
 it('an undo reports lost triggers, and the next branch installs them', async () => {
   const lost: TableName[] = [];
-  const { installer, run, undo } = start(true, lost);
+  const { installer, run, undo } = start(lost);
   await run();
   await undo('2');
   lost.push(...tables);
@@ -125,7 +125,7 @@ it('an undo reports lost triggers, and the next branch installs them', async () 
 });
 
 it('an undo warns once for each schema in which it cannot see triggers', async () => {
-  const { installer, watch, undo } = start(true, null);
+  const { installer, watch, undo } = start(null);
   watch.include(parseName('mysql', 'far.x'));
   await undo();
   await undo();
@@ -136,24 +136,20 @@ it('an undo warns once for each schema in which it cannot see triggers', async (
 });
 
 it.each([
-  [true, '2', 'rejected', 0],
-  [true, '1', 'fulfilled', 1],
-  [false, '2', 'fulfilled', 1],
-])(
-  'with `strict: %s` and a new cascade, the promise for undoing a key change from 1 to %s is %s',
-  async (isStrict, key, status, warnings) => {
-    const { cascading, installer, run, undo } = start(isStrict);
-    await run();
-    cascading.add('z');
-    expect(await Promise.allSettled([undo(key)])).toMatchObject([{ status }]);
-    expect(installer.warn).toHaveBeenCalledTimes(warnings);
-    await run();
-    expect(installer.review).toHaveBeenCalledTimes(6);
-  },
-);
+  ['2', 'rejected', 0],
+  ['1', 'fulfilled', 1],
+])('with a new cascade, the promise for undoing a key change from 1 to %s is %s', async (key, status, warnings) => {
+  const { cascading, installer, run, undo } = start();
+  await run();
+  cascading.add('z');
+  expect(await Promise.allSettled([undo(key)])).toMatchObject([{ status }]);
+  expect(installer.warn).toHaveBeenCalledTimes(warnings);
+  await run();
+  expect(installer.review).toHaveBeenCalledTimes(6);
+});
 
 it('a failure to reinstall the triggers of one table does not skip the other tables', async () => {
-  const { installer, run } = start(false, tables);
+  const { installer, run } = start(tables);
   installer.update.mockRejectedValueOnce(driverError(1142));
   await run();
   expect([installer.update.mock.calls.length, installer.warnInexact.mock.calls.length]).toEqual([3, 1]);

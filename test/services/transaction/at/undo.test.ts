@@ -12,6 +12,7 @@ import { driverError } from '../scripted-database.ts';
 
 const context = { transaction: 't', branch: 'b', signal: new AbortController().signal };
 const x = parseName('sqlite', 'x');
+const OPTIONS = { fenceTable: 'quorate_fence' };
 const ROWS = ['1,10', '2,20', '3,30'];
 
 /** Opens a database whose table `x` has three rows. */
@@ -86,7 +87,8 @@ describe('an undo', () => {
       'INSERT INTO x VALUES (4, 40); DELETE FROM x WHERE id < 3; INSERT INTO x VALUES (1, 11), (2, 21)',
       `CREATE TABLE seen (v int CHECK (v = 50));
        CREATE TRIGGER g BEFORE INSERT ON x WHEN NEW.id = 4 BEGIN UPDATE x SET v = 50 WHERE id = 1; END;
-       CREATE TRIGGER h BEFORE DELETE ON x WHEN OLD.v IN (11, 40) BEGIN INSERT INTO seen SELECT v FROM x WHERE id = 1; END`,
+       CREATE TRIGGER h BEFORE DELETE ON x WHEN OLD.v IN (11, 40) BEGIN
+         INSERT INTO seen SELECT v FROM x WHERE id = 1 AND EXISTS (SELECT 1 FROM quorate_undoing); END`,
     );
     await cancel();
     expect(rows()).toEqual(ROWS);
@@ -207,7 +209,7 @@ describe('installing AT on a table', () => {
   it('keeps locks and row images that belong to another undo log', async () => {
     const { sqlite, database, rows } = await openWithBranch('DELETE FROM x');
     sqlite.exec('DELETE FROM quorate_undo');
-    const installer = new Installer(database, { ...dialect, logOf: async () => 'other' }, { strict: false });
+    const installer = new Installer(database, { ...dialect, logOf: async () => 'other' }, OPTIONS);
     await expect(installer.update(x)).rejects.toMatchObject({ code: 'table-in-use' });
     sqlite.exec('DELETE FROM quorate_lock_x; DROP TRIGGER quorate_i_x');
     for (const call of ['update', 'uninstall'] as const)
@@ -219,7 +221,7 @@ describe('installing AT on a table', () => {
     const installer = new Installer(
       open().database,
       { ...dialect, unmetRequirement: async () => 'without cascades' },
-      { strict: false },
+      OPTIONS,
     );
     await expect(installer.install(x)).rejects.toThrow('without cascades');
   });
@@ -232,20 +234,25 @@ describe('installing AT on a table', () => {
     ['XX000', 'XX000'],
   ])('reports error %s as %s', async (cause, code) => {
     const migrate = () => Promise.reject(driverError(cause));
-    await expect(
-      new Installer(open().database, { ...dialect, migrate }, { strict: false }).install(x),
-    ).rejects.toMatchObject({ code });
+    await expect(new Installer(open().database, { ...dialect, migrate }, OPTIONS).install(x)).rejects.toMatchObject({
+      code,
+    });
   });
 
-  it.each([
-    [true, 'rejected', 0],
-    [false, 'fulfilled', 1],
-  ])('with strict: %s, install is %s if it lacks permission on a cascade target', async (strict, status, warnings) => {
-    const { database, log } = open('CREATE TABLE y (id int PRIMARY KEY REFERENCES x ON DELETE CASCADE)');
+  it('rejects a table if it lacks permission on a cascade target', async () => {
+    const { database } = open('CREATE TABLE y (id int PRIMARY KEY REFERENCES x ON DELETE CASCADE)');
     const migrate = vi.fn().mockResolvedValue(undefined).mockRejectedValueOnce(driverError(1142));
-    const installer = new Installer(database, { ...dialect, migrate }, { strict, log });
-    expect(await Promise.allSettled([installer.install(x)])).toMatchObject([{ status }]);
-    expect(log).toHaveBeenCalledTimes(warnings);
+    const installer = new Installer(database, { ...dialect, migrate }, OPTIONS);
+    await expect(installer.install(x)).rejects.toMatchObject({ code: 'no-permission' });
+  });
+
+  it('accepts a trigger that writes to its own table', async () => {
+    const { cancel, rows } = await openWithBranch(
+      'INSERT INTO x VALUES (4, 40)',
+      'CREATE TRIGGER g AFTER INSERT ON x BEGIN UPDATE X SET v = v + 1; END',
+    );
+    await cancel();
+    expect(rows()).toEqual(ROWS);
   });
 
   it.each([
@@ -261,9 +268,9 @@ describe('installing AT on a table', () => {
       const installer = new Installer(
         database,
         { ...dialect, name: 'postgres', isUnrecorded: async () => isLost },
-        { strict: true },
+        OPTIONS,
       );
-      expect(await database.connection((query) => installer.review(query, x))).toEqual({ outdated, warnings: [] });
+      expect(await database.connection((query) => installer.review(query, x))).toEqual({ outdated, problems: [] });
     },
   );
 
@@ -287,35 +294,4 @@ describe('installing AT on a table', () => {
   it('`schema` includes all the shared tables', () => {
     expect(open().at.schema.join()).toMatch(/quorate_fence.*quorate_undo.*quorate_branch/s);
   });
-});
-
-it('`install` recreates the triggers if it lacks only the ALTER privilege', async () => {
-  const denied = Object.assign(driverError(1142), { message: 'ALTER command denied' });
-  const migrate = vi.fn().mockResolvedValue(undefined).mockRejectedValueOnce(denied);
-  const installer = new Installer(open().database, { ...dialect, migrate }, { strict: false, log() {} });
-  const uninstall = vi.spyOn(installer, 'uninstall');
-  await installer.install(x);
-  expect(uninstall).toHaveBeenCalledOnce();
-});
-
-it('`install` keeps the triggers if it lacks a privilege other than ALTER', async () => {
-  const denied = Object.assign(driverError(1142), { message: 'TRIGGER command denied' });
-  const migrate = vi.fn().mockResolvedValue(undefined).mockRejectedValueOnce(denied);
-  const installer = new Installer(open().database, { ...dialect, migrate }, { strict: false, log() {} });
-  const uninstall = vi.spyOn(installer, 'uninstall');
-  await expect(installer.install(x)).rejects.toMatchObject({ code: 'no-permission' });
-  expect(uninstall).not.toHaveBeenCalled();
-});
-
-it('`install` keeps the triggers if it can neither alter nor recreate the undo table', async () => {
-  const denied = Object.assign(driverError(1142), { message: 'ALTER command denied' });
-  const migrate = vi
-    .fn()
-    .mockResolvedValue(undefined)
-    .mockRejectedValueOnce(denied)
-    .mockRejectedValueOnce(driverError(1142));
-  const installer = new Installer(open().database, { ...dialect, migrate }, { strict: false, log() {} });
-  const uninstall = vi.spyOn(installer, 'uninstall');
-  await expect(installer.install(x)).rejects.toMatchObject({ code: 'no-permission' });
-  expect(uninstall).not.toHaveBeenCalled();
 });

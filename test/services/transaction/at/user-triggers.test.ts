@@ -3,7 +3,7 @@ import { columnOf, type Dialect } from '../../../../src/services/transaction/at/
 import { mysql } from '../../../../src/services/transaction/at/dialects/mysql.ts';
 import { postgres } from '../../../../src/services/transaction/at/dialects/postgres.ts';
 import { parseName } from '../../../../src/services/transaction/at/names.ts';
-import { triggerWarnings, onlyObstructsUndo } from '../../../../src/services/transaction/at/user-triggers.ts';
+import { onlyObstructsUndo, triggerHazards } from '../../../../src/services/transaction/at/user-triggers.ts';
 
 const query = async () => [];
 const columns: Dialect['columns'] = async (_, { table }, of) =>
@@ -19,12 +19,15 @@ it.each([
   ['IF @quorate_undoing IS NULL THEN SIGNAL', {}, false, []],
   ['update or ignore installed', {}, true, ['constraint of installed']],
   ['DELETE FROM ONLY plain', {}, false, ['writes to plain']],
-  ['INSERT INTO installed; UPDATE plain', {}, false, ['writes to plain', 'constraint of installed']],
+  ['INSERT INTO installed; UPDATE plain', {}, false, ['writes to plain']],
   ['SELECT 1 INTO variable', {}, false, []],
 ])('for the trigger "%s" with the options %j, `onlyObstructsUndo` returns %s', async (text, more, hinders, doubts) => {
   const trigger = { name: 'g', text, isBefore: false, isEnabled: true, ...more };
-  const doubtsIn = (dialect: Dialect) =>
-    triggerWarnings({ ...dialect, columns, triggers: async () => [trigger] }, query, parseName('mysql', 'x'));
+  const doubtsIn = async (dialect: Dialect) => {
+    const scripted = { ...dialect, columns, triggers: async () => [trigger] };
+    const { unrecorded, obstructing } = await triggerHazards(scripted, query, [parseName('mysql', 'x')]);
+    return [...unrecorded, ...obstructing];
+  };
   expect(await onlyObstructsUndo({ ...postgres, columns }, query, trigger)).toBe(hinders);
   expect(await doubtsIn(mysql)).toEqual(doubts.map((doubt): unknown => expect.stringContaining(doubt)));
   expect(await doubtsIn(postgres)).toHaveLength(text.includes('plain') ? doubts.length : 0);

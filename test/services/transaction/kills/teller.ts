@@ -70,7 +70,7 @@ const [fence, at] = [new BranchFence(database), new AtBranches(database)];
 const change = (account: number, amount: number): Branch<unknown> => {
   const run = add(account, amount);
   if (kind === 'saga') return inDatabase(fence, { run, cancel: add(account, -amount) });
-  return (kind === 'AT' ? at : new XaBranches(database, { coordinator: id, formatId: 1 })).branch(run);
+  return (kind === 'AT' ? at : new XaBranches(database, { coordinator: id })).branch(run);
 };
 const transfer = saga('transfer', async (step: Step, { from, to, amount }: Transfer) => {
   await step('debit', change(from, -amount));

@@ -1,6 +1,5 @@
 import { createHmac } from 'node:crypto';
 import { beforeEach, expect, it } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import {
   Notifications,
@@ -9,7 +8,6 @@ import {
   type FailingMessage,
   type Notice,
 } from '../../../../src/entries/transaction.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 import type { DatabaseFixture } from '../databases.ts';
 import { intercept, withClock } from '../intercept.ts';
 import { Latch } from '../latch.ts';
@@ -104,14 +102,25 @@ export function notificationCases(fixture: DatabaseFixture): void {
     expect(await notifications.about('order-7')).toHaveLength(1);
   });
 
-  it('warns of a duplicate id only if its receiver differs', async () => {
-    resetWarnings();
-    const warnings = catchWarnings();
+  it('refuses a duplicate id only if its receiver differs', async () => {
     for (const id of ['paid', 'paid']) await add(id);
-    expect(warnings).toEqual([]);
-    await database.transaction((query) => notifications.add(query, { id: 'paid', about: 'a', to: 'bank', body: 1 }));
-    expect(warnings).toMatchObject([{ code: 'invalid-option' }]);
+    const toBank = database.transaction((query) =>
+      notifications.add(query, { id: 'paid', about: 'a', to: 'bank', body: 1 }),
+    );
+    await expect(toBank).rejects.toMatchObject({ code: 'id-reused', outcome: 'failed' });
   });
+
+  it.runIf(fixture.dialect !== 'sqlite')(
+    'accepts a duplicate that was committed after its transaction began',
+    async () => {
+      await database.transaction(async (query) => {
+        await query(`SELECT id FROM notices_${number}`);
+        await add('paid');
+        await notifications.add(query, { id: 'paid', about: 'order-7', to: 'https://shop.example', body: 1 });
+      });
+      expect(await notifications.about('order-7')).toHaveLength(1);
+    },
+  );
 
   it("sends a notification ahead of another host's backlog, and each only once", async () => {
     const [busy, quiet] = ['https://bü😀"y.example', 'https://bü😀"y.example.org'];

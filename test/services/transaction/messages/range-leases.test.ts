@@ -3,6 +3,7 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { sqliteDatabase, type Database } from '../../../../src/entries/transaction.ts';
 import { leaseTable, RangeLeases, rangeOf } from '../../../../src/services/transaction/messages/range-leases.ts';
+import { leasedTable } from './leased-table.ts';
 
 const RANGES = Array.from({ length: 16 }, (_, range) => range);
 
@@ -14,7 +15,7 @@ beforeEach(async () => {
   clock = new VirtualClock();
   database = sqliteDatabase(new DatabaseSync(':memory:'), { clock });
   await leaseTable(database, 'leases').create();
-  relays = ['a', 'b', 'c'].map((name) => new RangeLeases(database, 'leases', name, 1000));
+  relays = ['a', 'b', 'c'].map((name) => new RangeLeases(leasedTable(database), name, 1000));
 });
 
 /** Lets some relays renew in turns, and checks after each renewal that no range has two holders. */
@@ -63,7 +64,7 @@ it('a range lease counts from the start of the renewal request', async () => {
 
 it('each relay that has died is reported once', async () => {
   const onLost = vi.fn();
-  relays[0] = new RangeLeases(database, 'leases', 'a', 1000, { onLost });
+  relays[0] = new RangeLeases(leasedTable(database), 'a', 1000, { onLost });
   await renew(2);
   await renew(6, relays.slice(0, 1));
   expect([onLost.mock.calls, shares()]).toEqual([
@@ -74,7 +75,7 @@ it('each relay that has died is reported once', async () => {
 
 it('a relay that finds a conflicting relay right after joining leaves immediately', async () => {
   const objection = (_: unknown, hasJoined: boolean) => (hasJoined ? new Error('rival') : undefined);
-  await expect(new RangeLeases(database, 'leases', 'd', 1000, { objection }).renew(() => false)).rejects.toThrow(
+  await expect(new RangeLeases(leasedTable(database), 'd', 1000, { objection }).renew(() => false)).rejects.toThrow(
     'rival',
   );
   await renew(1, relays.slice(0, 1));

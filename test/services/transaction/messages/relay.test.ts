@@ -6,6 +6,7 @@ import { leaseTable, RangeLeases } from '../../../../src/services/transaction/me
 import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.ts';
 import { connectionReset, intercept, withClock } from '../intercept.ts';
 import { Latch } from '../latch.ts';
+import { leasedTable } from './leased-table.ts';
 
 let clock: VirtualClock;
 let outbox: Outbox;
@@ -151,7 +152,7 @@ it("a relay's lease counts from the request, however late the response arrives",
     clock,
   );
   await leaseTable(outbox.database, 'leases').create();
-  const leases = new RangeLeases(slow, 'leases', 'a', 1000);
+  const leases = new RangeLeases(leasedTable(slow), 'a', 1000);
   await leases.renew(() => false);
   expect(leases.has(0)).toBe(true);
   clock.advance(400);
@@ -255,12 +256,12 @@ it('a closing relay keeps its keys until a send that outlasts the lease has ende
   expect(sent).toEqual([1, 2]);
 });
 
-it('a relay warns of a success that came through a redirect', async () => {
-  await add(1, 2);
-  const log = vi.fn();
-  await using relay = outbox.relay(() => ({ ok: true, redirected: true, url: 'https://a.example/secret' }), { log });
+it('a message stays in the outbox if its response came through a redirect', async () => {
+  await add(1);
+  const redirected = { ok: true, redirected: true, url: 'https://a.example/secret' };
+  await using relay = outbox.relay(() => redirected, { onError() {} });
   await relay.idle();
-  expect(log.mock.calls).toEqual([['warn', expect.stringContaining('to https://a.example;'), expect.anything()]]);
+  expect(await outbox.failing()).toMatchObject([{ body: 1, reason: expect.stringContaining('to https://a.example;') }]);
 });
 
 it('a relay reports a statement that hangs, and closes without waiting for it', async () => {
@@ -359,14 +360,14 @@ it('a send that ignores its timeout blocks its key until maxStuckMs has passed',
   expect(sent).toEqual(['a', 'b']);
 });
 
-it('a `sign` function keeps the default value of its second parameter', async () => {
+it('a `sign` function gets the notice, however it declares its parameters', async () => {
   const notifications = new Notifications(outbox.database);
   await notifications.createTable();
   await outbox.database.transaction((query) => notifications.add(query, { to: 'shop', about: 'a', body: 1 }));
-  const sign = (_: string, secret: unknown = 'key') => String(secret);
+  const sign = (_: string, { to } = { to: 'nobody' }) => to;
   await using relay = notifications.relay(({ headers }) => void sent.push(headers['webhook-signature']), { sign });
   await relay.idle();
-  expect(sent).toEqual(['key']);
+  expect(sent).toEqual(['shop']);
 });
 
 it('a Retry-After header delays a message by at most an hour', async () => {

@@ -52,7 +52,7 @@ it.each([
 it('the next page of half messages starts after the last row of a full page', async () => {
   const answers = { SELECT: Array.from({ length: 500 }, (_, n) => ({ id: 2 * n })) };
   const { database, values } = scriptedDatabase('postgres', answers);
-  const pages = new HalfTable(database, 'm', 'due').idsOf('k');
+  const pages = new HalfTable(database, 'shop.m', 'due').idsOf('k');
   await pages.next();
   answers.SELECT = [{ id: 1000 }];
   await pages.next();
@@ -82,5 +82,5 @@ it('without per-key ordering, new messages are taken in order of due time', asyn
 it.each([true, false])('an outbox sends NOTIFY, outside XA, only if `notify` is set: %s', async (notify) => {
   const { database, query, sent } = scriptedDatabase('postgres');
   await new Outbox(database, { notify }).add(query, { key: 'k', body: 1 });
-  expect(sent[0]!.includes("('quorate.xa', true) = 'on' THEN '' ELSE pg_notify('quorate_outbox'")).toBe(notify);
+  expect(sent.at(-1)!.includes("('quorate.xa', true) = 'on' THEN '' ELSE pg_notify('quorate_outbox'")).toBe(notify);
 });

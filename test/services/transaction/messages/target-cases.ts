@@ -43,11 +43,15 @@ export function targetCases(fixture: DatabaseFixture): void {
     for (const relay of relays) await (clock.advance(1000), relay.idle());
   };
 
-  it('a relay with a different target reports a conflict and sends nothing until the first closes', async () => {
+  it.each([
+    ['a different target', { target: 'm'.repeat(80) }, { target: 'bills' }],
+    ['a target, beside one without,', {}, { target: 'bills' }],
+    ['no target, beside one with a target,', { target: 'mail' }, {}],
+  ])('a relay with %s reports a conflict and sends nothing until the first closes', async (_, before, after) => {
     const [onError, undisturbed] = [vi.fn(), vi.fn()];
-    const first = start(mail, { target: 'm'.repeat(80), onError: undisturbed });
+    const first = start(mail, { ...before, onError: undisturbed });
     await first.idle();
-    const second = start(bill, { target: 'bills', onError });
+    const second = start(bill, { ...after, onError });
     await expect.poll(() => onError).toHaveBeenCalledWith(conflict);
     await renew(first, first);
     await addAll(outbox);
@@ -92,7 +96,6 @@ export function targetCases(fixture: DatabaseFixture): void {
   it.each([
     ['replicas', mail, {}, {}],
     ['a deploy with an edited function', bill, {}, {}],
-    ['a deploy that adds a target', mail, {}, { target: 'mail' }],
     ['a deploy with a target and an edited function', bill, { target: 'mail' }, { target: 'mail' }],
   ])('two relays share the messages in the case of %s', async (_, send, before, after) => {
     const log = vi.fn();

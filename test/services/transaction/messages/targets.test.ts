@@ -1,7 +1,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { Outbox, sqliteDatabase } from '../../../../src/entries/transaction.ts';
-import { TargetGuard } from '../../../../src/services/transaction/messages/target.ts';
+import { resolveTarget, TargetGuard } from '../../../../src/services/transaction/messages/target.ts';
 import { addAll, bill, conflict, clearSent, keys, mail, mailed } from './target-cases.ts';
 
 beforeEach(clearSent);
@@ -17,7 +17,7 @@ describe('relays in one process', () => {
     'relays with different send functions share the messages (options: %j)',
     async (options) => {
       const log = vi.fn();
-      await using first = outbox.relay(mail, { log() {} });
+      await using first = outbox.relay(mail, { ...options, log() {} });
       await using second = new Outbox(outbox.database).relay((message) => mail(message), { ...options, log });
       expect(log).not.toHaveBeenCalled();
       await addAll(outbox);
@@ -31,6 +31,14 @@ describe('relays in one process', () => {
     expect(() => outbox.relay(mail, { target: 'bills' })).toThrow('a relay to "mail", but this relay sends to "bills"');
     expect(() => new Outbox(outbox.database).relay(bill, { target: 'bills' })).toThrow(conflict);
     await outbox.relay(bill, { target: 'mail' }).close();
+  });
+
+  it.each([
+    [{}, { target: 'bills' }],
+    [{ target: 'mail' }, {}],
+  ])('a relay with the options %j refuses a second relay with %j', async (first, second) => {
+    await using _ = outbox.relay(mail, first);
+    expect(() => outbox.relay(bill, second)).toThrow(conflict);
   });
 
   it('targets may differ between tables, or once the other relay is closing or failed to start', async () => {
@@ -47,9 +55,10 @@ describe('relays in one process', () => {
   });
 });
 
-it('relays without a target do not conflict, even if named with a version 0.3 checksum', () => {
-  const rivals = new TargetGuard({ name: 'outbox' } as never, { name: 'mail', adapter: undefined });
-  expect(rivals.objection(['relay 7', 'relay 8 by 1f'], false)).toBeUndefined();
+it('a relay of the previous release without a target conflicts only with named relays, which withdraw', () => {
+  const guardOf = (target?: string) => new TargetGuard({ name: 'outbox' } as never, resolveTarget(mail, target));
+  expect(guardOf().objection(['relay 7'], false)).toBeUndefined();
+  expect(guardOf('!').objection(['relay 7'], true)).toEqual(conflict);
 });
 
 it('of two running relays with different targets, only the relay with the greater name stops', () => {

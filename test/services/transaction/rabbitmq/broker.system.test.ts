@@ -29,11 +29,7 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
     return work(await connection.createConfirmChannel()).finally(() => connection.close());
   }
   const declare = (name: string, more: object = {}) =>
-    admin(async (channel) => {
-      await channel.assertQueue(`${name}.dead`);
-      const dead = { deadLetterExchange: '', deadLetterRoutingKey: `${name}.dead` };
-      await channel.assertQueue(name, { ...dead, arguments: { 'x-queue-type': 'quorum', ...more } });
-    });
+    admin((channel) => channel.assertQueue(name, { arguments: { 'x-queue-type': 'quorum', ...more } }));
   const countOf = async (name: string) => (await admin((channel) => channel.checkQueue(name))).messageCount;
   const publish = (text: string, properties: Options.Publish) =>
     admin((channel) => (channel.sendToQueue(queue, Buffer.from(text), properties), channel.waitForConfirms()));
@@ -105,6 +101,7 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
   });
 
   it('handles a duplicate id once, and dead-letters messages that cannot be handled', async () => {
+    await declare(`${queue}.dead`);
     await publish('1', {});
     await publish('{', { messageId: 'broken' });
     await publish('2', { messageId: 'x'.repeat(129) });
@@ -123,6 +120,65 @@ describe.runIf(isInstalled('rabbitmq'))('RabbitMQ', () => {
     await consumer.close();
     await expect.poll(() => countOf(`${queue}.dead`)).toBe(5);
     expect([await countOf(queue), onError.mock.calls.length]).toEqual([0, 6]);
+  });
+
+  const refuseOne: RabbitMqHandler = (...given) =>
+    given[0].body === 1 ? Promise.reject(new FinalError('never')) : store(...given);
+
+  it.each(['classic', 'quorum'])(
+    'keeps a dead letter of a %s queue until its dead letter queue exists',
+    async (type) => {
+      await declare((queue = `kept-${type}`), { 'x-queue-type': type });
+      for (const id of '12') await publish(id, { messageId: id });
+      const first = consume(refuseOne, { onError() {} });
+      await expect.poll(() => first.status().problems.join()).toContain('has no queue');
+      await expect.poll(handled).toEqual([2]);
+      await first.close();
+      await expect.poll(() => countOf(queue)).toBe(1);
+      const second = consume(refuseOne, { onError() {} });
+      await expect.poll(() => second.status().problems.join()).toContain('has no queue');
+      await declare(`${queue}.dead`, { 'x-queue-type': type });
+      await expect.poll(() => second.status().dead).toBe(1);
+      await second.close();
+      expect([await countOf(queue), await countOf(`${queue}.dead`)]).toEqual([0, 1]);
+    },
+  );
+
+  it('copies the properties of a dead letter, except those that would expire it or route it elsewhere', async () => {
+    for (const name of [`${queue}.dead`, 'copied']) await declare(name);
+    const kept = { messageId: '1', type: 'order', timestamp: 5, headers: { tenant: 'ann', sizes: [1.5, 2 ** 40] } };
+    await publish('1', { ...kept, expiration: 600_000, userId: 'guest', CC: 'copied' });
+    const consumer = consume(refuseOne, { onError() {} });
+    await expect.poll(() => consumer.status().dead).toBe(1);
+    expect(await admin((channel) => channel.get(`${queue}.dead`))).toMatchObject({
+      content: Buffer.from('1'),
+      properties: { ...kept, deliveryMode: 2, expiration: undefined, userId: undefined },
+    });
+    expect(await countOf('copied')).toBe(1);
+  });
+
+  it("with `deadLetters: 'reject'`, leaves a dead letter to the dead letter exchange", async () => {
+    await declare('rejected');
+    await declare((queue = 'rejecting'), { 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'rejected' });
+    await publish('1', { messageId: '1' });
+    consume(refuseOne, { deadLetters: 'reject', onError() {} });
+    await expect.poll(() => countOf('rejected')).toBe(1);
+  });
+
+  it.runIf(isThorough)('stays subscribed while it may not publish a dead letter', { timeout: SLOW_MS }, async () => {
+    await declare(`${queue}.dead`);
+    for (const id of '12') await publish(id, { messageId: id });
+    await broker.control('set_permissions', 'guest', '.*', '^$', '.*');
+    const onError = vi.fn();
+    const consumer = consume(refuseOne, { onError });
+    try {
+      await expect.poll(() => consumer.status().problems.join()).toMatch(/ACCESS.REFUSED/);
+      await expect.poll(handled).toEqual([2]);
+    } finally {
+      await broker.control('set_permissions', 'guest', '.*', '.*', '.*');
+    }
+    await expect.poll(() => countOf(`${queue}.dead`), { timeout: SLOW_MS }).toBe(1);
+    expect(onError.mock.calls.filter(([, failed]) => failed === undefined)).toEqual([]);
   });
 
   it('on close, finishes and acknowledges running handlers, and requeues the other messages', async () => {

@@ -188,7 +188,7 @@ describe('a RabbitMQ consumer', () => {
       handled.push(`${id} ${attempt}`);
       if (id === 'a1') throw new Error('poison');
     };
-    await consume(poison, { maxAttempts: 3 });
+    await consume(poison, { maxAttempts: 3, deadLetters: 'reject' });
     connections[0]!.deliver('a1', 'a2', 'b1');
     await advance(400);
     expect(handled).toEqual(['a1 1', 'b1 1']);
@@ -196,6 +196,48 @@ describe('a RabbitMQ consumer', () => {
     expect(handled).toEqual(['a1 1', 'b1 1', 'a1 2', 'a1 3', 'a2 1']);
     expect(connections[0]!.calls).toEqual(['prefetch 32', 'ack b1', 'reject a1', 'ack a2']);
     expect(onError.mock.lastCall).toMatchObject([{ message: 'poison' }, { id: 'a1', attempt: 3, isDead: true }]);
+  });
+
+  const refuseA1: RabbitMqHandler = ({ id }) => id === 'a1' && Promise.reject(new FinalError('no'));
+
+  it('acknowledges a dead letter only after the broker has confirmed its copy, on another connection', async () => {
+    const consumer = await consume(refuseA1);
+    connections[0]!.deliver('a1', 'a2');
+    await advance();
+    expect(connections.map(({ calls }) => calls.join())).toEqual(['prefetch 32', 'publish orders.dead']);
+    connections[1]!.confirms[0]!(null);
+    await advance();
+    expect(connections[0]!.calls).toEqual(['prefetch 32', 'ack a1', 'ack a2']);
+    await consumer.close();
+    expect(connections).toMatchObject([{ isClosed: true }, { isClosed: true }]);
+  });
+
+  it.each<[string, (broker: MockAmqp) => void]>([
+    ['is missing', (broker) => (broker.emit('return', { properties: { messageId: 'a1' } }), broker.confirms[0]!(null))],
+    ['is full', (broker) => broker.confirms[0]!(new Error('nack'))],
+    ['is forbidden', (broker) => broker.emit('error', new Error('ACCESS_REFUSED'))],
+  ])('keeps and reports a dead letter while its queue %s, and handles other keys', async (_, refuse) => {
+    const consumer = await consume(refuseA1);
+    connections[0]!.deliver('a1', 'a2');
+    await advance();
+    refuse(connections[1]!);
+    connections[0]!.deliver('b1');
+    await advance(1300);
+    expect(connections[0]!.calls).toEqual(['prefetch 32', 'ack b1']);
+    expect(consumer.status()).toMatchObject({ dead: 0, problems: [expect.stringContaining('moved to orders.dead')] });
+    expect(onError.mock.lastCall).toMatchObject([{ code: 'not-received' }, { id: 'a1', isDead: false }]);
+    connections.at(-1)!.confirms.at(-1)!(null);
+    await advance();
+    expect(connections[0]!.calls.slice(2)).toEqual(['ack a1', 'ack a2']);
+  });
+
+  it('leaves a dead letter in its queue if the consumer closes before it could be moved', async () => {
+    const consumer = await consume(refuseA1);
+    connections[0]!.deliver('a1');
+    await advance();
+    connections[1]!.confirms[0]!(new Error('nack'));
+    await consumer.close();
+    expect(connections[0]!.calls).toEqual(['prefetch 32']);
   });
 
   it('handles a redelivered message once per queue, and acknowledges every delivery', async () => {
@@ -218,7 +260,7 @@ describe('a RabbitMQ consumer', () => {
   });
 
   it('immediately rejects a message that has no id or whose handler throws a FinalError', async () => {
-    await consume(() => Promise.reject(new FinalError('no')));
+    await consume(() => Promise.reject(new FinalError('no')), { deadLetters: 'reject' });
     connections[0]!.deliver('', 'a1');
     await advance();
     expect(connections[0]!.calls).toEqual(['prefetch 32', 'reject ', 'reject a1']);
@@ -234,13 +276,15 @@ describe('a RabbitMQ consumer', () => {
     expect(consumer.status()).toMatchObject({ state: 'consuming', problems: [] });
   });
 
-  it('`status()` lists a failing message while others pass, and a rejected one until the next is handled', async () => {
+  it('`status()` lists a failing message while others pass, and a dead letter until the next is handled', async () => {
     const consumer = await consume(({ id }) => id === 'a1' && Promise.reject(new Error('poison')), { maxAttempts: 2 });
     connections[0]!.deliver('a1', 'b1');
     await advance();
     const problems = ['the message a1: poison'];
     expect(consumer.status()).toMatchObject({ handled: 1, retried: 1, dead: 0, problems });
     await advance(1100);
+    connections[1]!.confirms[0]!(null);
+    await advance();
     expect(consumer.status()).toMatchObject({ handled: 1, retried: 1, dead: 1, problems });
     connections[0]!.deliver('a2');
     await advance();
@@ -294,7 +338,7 @@ describe('a RabbitMQ consumer', () => {
   it('rejects content that is not UTF-8, and subscribes again when the broker cancels it', async () => {
     const subscribe = vi.spyOn(MockAmqp.prototype, 'consume');
     onTestFinished(() => subscribe.mockRestore());
-    await consume(record);
+    await consume(record, { deadLetters: 'reject' });
     const deliver = subscribe.mock.calls[0]![1];
     deliver({ content: Buffer.from([34, 255, 34]), properties: { messageId: 'a' } });
     deliver(null);
@@ -338,7 +382,7 @@ describe('a RabbitMQ consumer', () => {
 
   it('logs a failed message without its content', async () => {
     const log = vi.fn();
-    await consume(() => Promise.reject(new FinalError('no')), { onError: undefined, log });
+    await consume(() => Promise.reject(new FinalError('no')), { onError: undefined, log, deadLetters: 'reject' });
     connections[0]!.deliver('a1');
     await advance();
     expect(log.mock.lastCall![2]).toMatchObject({ id: 'a1', attempt: 1, isDead: true });
@@ -399,6 +443,7 @@ describe('a RabbitMQ consumer', () => {
     { prefetch: 0 },
     { prefetch: 65_536 },
     { maxAttempts: 0 },
+    { deadLetters: 'drop' },
   ])('rejects invalid options: %#', async (more) => {
     await expect(consume(record, more as object)).rejects.toMatchObject({ option: Object.keys(more)[0] });
   });

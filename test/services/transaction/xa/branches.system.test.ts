@@ -15,7 +15,6 @@ onDatabases(ALL_SERVERS, 'an XA branch', (here) => {
     return Number(row!['balance']);
   };
   const add = (query: Query) => query('UPDATE accounts SET balance = balance + 10 WHERE id = 1');
-  const withFormat1 = () => new XaBranches(here.database, { coordinator: coordinator.id, formatId: 1 });
   const start = async () => coordinator.context(await coordinator.begin(), 'credit');
 
   beforeAll(async () => {
@@ -85,11 +84,9 @@ onDatabases(ALL_SERVERS, 'an XA branch', (here) => {
   });
 
   it.runIf(isThorough)('survives two crashes of the server', async () => {
-    // MySQL's binary log still has branches with the other formatId.
-    if (here.name === 'mysql') await here.database.connection((query) => query('FLUSH BINARY LOGS'));
     const [done, undone] = [await start(), await start()];
-    await withFormat1().branch(add).run(done);
-    const insert = withFormat1().branch((query) => query('INSERT INTO accounts VALUES (2, 5)'));
+    await xa.branch(add).run(done);
+    const insert = xa.branch((query) => query('INSERT INTO accounts VALUES (2, 5)'));
     await insert.run(undone);
     await here.server!.restart();
     await credit.cancel(await start()); // a write just before the crash
@@ -99,14 +96,6 @@ onDatabases(ALL_SERVERS, 'an XA branch', (here) => {
     await insert.cancel(undone);
     expect(await balance()).toBe(110);
     expect(await xa.prepared()).toEqual([]);
-  });
-
-  it('lists and confirms a branch that was prepared before formatId was set', async () => {
-    const context = await start();
-    await new XaBranches(here.database, { coordinator: coordinator.id, maxKept: 0 }).branch(add).run(context);
-    expect(await withFormat1().prepared()).toMatchObject([{ transaction: context.transaction }]);
-    await withFormat1().branch(add).confirm(context);
-    expect(await balance()).toBe(110);
   });
 
   it('uses the fence to decide whether a branch that is not prepared was committed', async () => {

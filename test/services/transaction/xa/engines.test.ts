@@ -7,15 +7,25 @@ const coordinator = 'sixteen-letters-';
 const id = { coordinator, transaction: 't', branch: 'b' };
 
 describe('XA in MySQL', () => {
-  const engine = mysqlXa('fence');
+  const engine = mysqlXa(async () => 'fence');
 
-  it.each([
-    [7697013, 1],
-    [1, 7697013],
-  ])('an engine with formatId %i can also commit a branch with formatId %i', async (own, other) => {
-    const { query, sent } = scriptedDatabase('mysql', { [`',${own}`]: driverError(1397) });
-    expect(await mysqlXa('fence', own).end(query, id, 'commit', true)).toBe(true);
-    expect(sent.at(-1)).toBe(`XA COMMIT 't','${coordinator}:b',${other}`);
+  it('commits a branch that an earlier release prepared with its own formatID', async () => {
+    const { query, sent } = scriptedDatabase('mysql', { [`',1`]: driverError(1397) });
+    expect(await engine.end(query, id, 'commit', true)).toBe(true);
+    expect(sent.at(-1)).toBe(`XA COMMIT 't','${coordinator}:b',7697013`);
+  });
+
+  it("prepares with formatID 1, which MySQL's crash recovery keeps", async () => {
+    const { query, sent } = scriptedDatabase('mysql');
+    await engine.bounds(id, 1).end(query);
+    expect(sent.at(-1)).toBe(`XA PREPARE 't','${coordinator}:b',1`);
+  });
+
+  it("`list` omits other programs' XA transactions, which have formatID 1 too", async () => {
+    const other = { formatID: 1, gtrid_length: 5, data: 'other' };
+    expect(
+      await engine.list(scriptedDatabase('mysql', { 'XA RECOVER': [other], 'AS age': [{ age: 0 }] }).query),
+    ).toEqual([]);
   });
 
   it.each([true, false])(
@@ -41,7 +51,7 @@ describe('XA in MySQL', () => {
     expect(sent.join()).toMatch(/^XA END.*XA ROLLBACK/);
   });
 
-  it('`list` returns branches of both supported formatIds, but only from its own database', async () => {
+  it('`list` returns branches of both formatIDs, but only from its own database', async () => {
     const data = new TextEncoder().encode(`t%3A${coordinator}:b`);
     const prepared = { 'XA RECOVER': [1, 2, 7697013].map((formatID) => ({ formatID, gtrid_length: 4, data })) };
     const { query, sent } = scriptedDatabase('mysql', { ...prepared, 'AS age': [{ age: '17' }] });

@@ -288,7 +288,7 @@ async function lockTables(query: Query, name: TableName): Promise<void> {
 
 /**
  * Returns the tables that the branch wrote to. Prefers the `names` that the triggers reported, because the log misses a
- * table whose rows changed only in a new column. Compatibility: falls back to the log, because triggers of an earlier
+ * table whose rows changed only in a new column. Stored format: falls back to the log, because triggers of an earlier
  * release write only there.
  */
 async function writtenTables(query: Query, { transaction, branch }: BranchNames, names: string[]): Promise<string[]> {
@@ -308,8 +308,8 @@ async function touchedTables(query: Query, names: BranchNames): Promise<TouchedT
       return []; // only a trigger wrote to the table, and this user may not inspect it
     });
     const version = JSON.stringify(definition).replace(/ AUTO_INCREMENT=\d+/, '');
-    const warning = entries('elsewhere').includes(name) ? elsewhere : undefined;
-    found.push({ table: name, version, isWritten: true, undoWarning: warning });
+    const hazard = entries('elsewhere').includes(name) ? elsewhere : undefined;
+    found.push({ table: name, version, isWritten: true, hazard });
   }
   return found;
 }
@@ -387,7 +387,7 @@ export const mysql: Dialect = {
     if (row === undefined) return undefined;
     return `a table without foreign keys that cascade, since MariaDB and MySQL run no triggers for a cascade; ${restrictAdvice(row)}`;
   },
-  async warnings(query, { schema, table }) {
+  async hazards(query, { schema, table }) {
     const elsewhere = `${CASCADES} AND constraint_schema <> ${SCHEMA} AND unique_constraint_schema = ${SCHEMA} AND referenced_table_name = $2`;
     return [
       ...(await select(query, elsewhere, schema, table)).map(

@@ -40,9 +40,11 @@ const COLUMNS = `
   FROM pg_attribute a LEFT JOIN pg_index ON indrelid = attrelid AND indisprimary
   WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`;
 
+/** Lists the triggers of table `$1`. The body includes a check for an undo in the trigger's WHEN condition. */
 const TRIGGERS = `
-  SELECT tgname AS name, prosrc AS body, tgtype & 2 <> 0 AS is_before, tgenabled = 'O' AS is_enabled
-  FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid
+  SELECT tgname AS name, concat(prosrc, ' ', substring(pg_get_triggerdef(t.oid) FROM 'quorate.undoing')) AS body,
+    tgtype & 2 <> 0 AS is_before, tgenabled = 'O' AS is_enabled
+  FROM pg_trigger t JOIN pg_proc p ON p.oid = tgfoid
   WHERE tgrelid = to_regclass($1) AND NOT tgisinternal AND tgparentid = 0 ORDER BY tgname`;
 
 /**
@@ -56,8 +58,8 @@ const DEPENDENTS = `
     UNION SELECT inhrelid FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid
       WHERE inhparent = to_regclass($1) AND NOT c.relispartition)`;
 
-/** Finds table settings that could make an undo inexact. The `doubt` column holds the warning text. */
-const WARNINGS = `
+/** Finds table settings that could make an undo inexact. The `doubt` column holds the reason and its fix. */
+const HAZARDS = `
   SELECT 'its rule ' || rulename || ' replaces statements, also those of an undo; use a trigger instead' AS doubt
     FROM pg_rewrite WHERE ev_class = to_regclass($1) AND is_instead AND ev_type <> '1' AND ev_enabled <> 'D'
   UNION ALL SELECT 'row security may hide rows from an undo, which has none of the settings of the work; ' ||
@@ -69,7 +71,9 @@ const WARNINGS = `
 
 /**
  * Lists the tables that a branch wrote to, using both the log and the transaction's locks. The locks also reveal tables
- * whose triggers are dropped or disabled, and partitions, which do not inherit the TRUNCATE trigger.
+ * that are not installed, tables whose triggers are dropped or disabled, and partitions, which do not inherit the
+ * TRUNCATE trigger. A partition counts as its installed ancestor, or else as its root. TRUNCATE and DDL differ from
+ * LOCK TABLE in that they rewrite the table's row in `pg_class`.
  */
 const TOUCHED_TABLES = `
   SELECT table_name, is_truncated, current_setting('session_replication_role') = 'replica' AND NOT is_logged AS is_off, concat(
@@ -81,27 +85,34 @@ const TOUCHED_TABLES = `
       bool_or(is_exclusive) AS is_truncated
     FROM (SELECT table_name::text AS name, to_regclass(table_name)::oid AS id, false AS is_exclusive
       FROM ${LOG} WHERE transaction_id = $1 AND branch = $2
-      UNION ALL SELECT NULL, COALESCE(pg_partition_root(relation)::oid, relation), mode = 'AccessExclusiveLock'
+      UNION ALL SELECT NULL, COALESCE(
+        (SELECT min(tgrelid) FROM pg_partition_ancestors(relation) JOIN pg_trigger ON tgrelid = relid
+          WHERE starts_with(tgname, 'quorate_t_')),
+        pg_partition_root(relation)::oid, relation), mode = 'AccessExclusiveLock'
       FROM pg_lock_status(), pg_identify_object('pg_class'::regclass, relation, 0) o
-      WHERE pid = pg_backend_pid() AND locktype = 'relation' AND o.type = 'table'
-        AND (mode = 'RowExclusiveLock' OR mode = 'AccessExclusiveLock' AND EXISTS (
-          SELECT FROM pg_trigger WHERE tgrelid = relation AND tgparentid <> 0 AND starts_with(tgname, 'quorate_')))
+      WHERE pid = pg_backend_pid() AND locktype = 'relation' AND o.type IN ('table', 'foreign table')
+        AND (SELECT relkind <> 'p' AND (mode = 'RowExclusiveLock' OR mode = 'AccessExclusiveLock' AND age(xmin) <= 0)
+          FROM pg_class WHERE oid = relation)
         AND pg_table_is_visible(relation) IS NOT NULL /* not dropped since */
         AND NOT starts_with(o.name, 'quorate_') AND NOT starts_with(o.schema, 'pg_')
         AND has_schema_privilege(to_regnamespace(o.schema), 'USAGE')) written
     GROUP BY id) l
   WHERE length(table_name) <= ${MAX_TEXT_LENGTH}`;
 
-/** Warnings, keyed by the column of {@link TOUCHED_TABLES} that signals them. */
-const TOUCHED_WARNINGS = {
+/** Reasons for an inexact undo, keyed by the column of {@link TOUCHED_TABLES} that signals them. */
+const TOUCHED_HAZARDS = {
   is_off: 'session_replication_role is replica, so its triggers do not run; set it to origin',
-  is_truncated: 'a branch has truncated or altered one of its partitions, which is not undone; use DELETE',
+  is_truncated: 'a branch has truncated or altered it or one of its partitions, which is not undone; use DELETE',
 };
 
 /** Lists the log tables of all schemas. `is_own` marks the table that this connection uses. */
 const LOGS = `
   SELECT (pg_identify_object('pg_class'::regclass, oid, 0)).identity AS name, oid = to_regclass('${LOG}') AS is_own
   FROM pg_class WHERE relname = '${LOG}'`;
+
+const INSTALLED_TABLES = `
+  SELECT tgrelid::regclass::text AS name FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid
+  WHERE starts_with(tgname, 'quorate_t_') AND has_schema_privilege(relnamespace, 'USAGE')`;
 
 const ENABLED_TRIGGER =
   "SELECT 1 FROM pg_trigger WHERE tgrelid = to_regclass($1) AND tgname = $2 AND tgenabled IN ('O', 'A')";
@@ -258,19 +269,18 @@ export const postgres: Dialect = {
   triggers: async (query, { sql }) => (await select(query, TRIGGERS, sql)).map(triggerOf),
   dependents: (query, { sql }) => namesOf(query, DEPENDENTS, sql),
   unmetRequirement: () => Promise.resolve(undefined),
-  warnings: async (query, { sql }) => (await select(query, WARNINGS, sql)).map((row) => String(row['doubt'])),
+  hazards: async (query, { sql }) => (await select(query, HAZARDS, sql)).map((row) => String(row['doubt'])),
   async hidesRows(query, { sql }) {
     const [row] = await select(query, 'SELECT row_security_active(to_regclass($1)) AS hides', sql);
     return isTrue(row!['hides']);
   },
-  installedTables: (query) =>
-    namesOf(query, "SELECT tgrelid::regclass::text AS name FROM pg_trigger WHERE starts_with(tgname, 'quorate_t_')"),
+  installedTables: (query) => namesOf(query, INSTALLED_TABLES),
   touchedTables: async (query, { transaction, branch }) =>
     (await select(query, TOUCHED_TABLES, transaction, branch)).map((row) => ({
       table: String(row['table_name']),
       version: String(row['version']),
       isWritten: true,
-      undoWarning: Object.entries(TOUCHED_WARNINGS).find(([column]) => isTrue(row[column]))?.[1],
+      hazard: Object.entries(TOUCHED_HAZARDS).find(([column]) => isTrue(row[column]))?.[1],
     })),
   isUnrecorded: async (query, name) =>
     (await select(query, ENABLED_TRIGGER, name.sql, `quorate_${name.suffix}`)).length === 0 ||

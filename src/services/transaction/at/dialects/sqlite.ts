@@ -220,7 +220,7 @@ export const sqlite: Dialect = {
   },
   dependents: async (query, { table }) => namesOf(await select(query, DEPENDENTS, table)),
   unmetRequirement: () => Promise.resolve(undefined),
-  warnings: () => Promise.resolve([]),
+  hazards: () => Promise.resolve([]),
   hidesRows: () => Promise.resolve(false),
   installedTables: async (query) => namesOf(await read(query, POSSIBLY_INSTALLED_TABLES)),
   touchedTables: async (query, { transaction, branch }) =>

@@ -1,6 +1,9 @@
 // Only on SQL: the tombstone of a removed job, the token of a keyed job, and a fence result with a bigint.
 import assert from 'node:assert/strict';
-import { Fence } from 'quorate/transaction';
+import * as transaction from 'quorate/transaction';
+
+/** The first releases have this class only under its old name. */
+const Fence = transaction.BranchFence ?? transaction.Fence;
 
 /** A tombstone lasts until the clock passes its token, which counts seconds since 2026. This one lasts until 2057. */
 const TOKEN = 1e9;
