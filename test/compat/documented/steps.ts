@@ -7,6 +7,8 @@ import type { Steps } from './apply-steps.ts';
  */
 export const STEPS: Steps = {
   'Delete removed options': [
+    { programs: ['guide/databases#1', 'examples/transaction#9'], replace: ', { strict: true }', by: '' },
+    { programs: ['examples/transaction#11'], replace: ', formatId: 1', by: '' },
     { programs: ['guide/balancer#2'], replace: ', { drawByWeight: true }', by: '' },
     { programs: ['guide/balancer#7'], replace: ', shuffle: true', by: '' },
     { programs: ['guide/cache#2'], replace: /^.*staleIfTimeout.*\n/gm, by: '' },

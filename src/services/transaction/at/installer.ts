@@ -71,8 +71,7 @@ export class Installer {
       const requirement = await dialect.unmetRequirement(query, name);
       if (requirement !== undefined) throw new InvalidOptionError('table', name.text, requirement);
       const { cascadeTables, problems } = await this.#collectCascade(query, name);
-      const { unrecorded, obstructing } = await triggerHazards(dialect, query, cascadeTables);
-      refuseIfInexact(name, [...problems, ...unrecorded, ...obstructing]);
+      refuseIfInexact(name, [...problems, ...(await triggerHazards(dialect, query, cascadeTables))]);
       return cascadeTables;
     });
     for (const table of tables.reverse()) await this.update(table);
@@ -121,7 +120,7 @@ export class Installer {
       return { outdated: [], problems: ['it is not found; if it was renamed, call install with its new name'] };
     const { cascadeTables, problems } = await this.#collectCascade(query, name);
     // PostgreSQL lists the tables that triggers write to like any others, so their bodies need no scan.
-    if (dialect.name !== 'postgres') problems.push(...(await triggerHazards(dialect, query, cascadeTables)).unrecorded);
+    if (dialect.name !== 'postgres') problems.push(...(await triggerHazards(dialect, query, cascadeTables)));
     const requirement = await dialect.unmetRequirement(query, name);
     if (requirement !== undefined) problems.push(`it must be ${requirement}`);
     const outdated: TableName[] = [];

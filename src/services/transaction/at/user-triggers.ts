@@ -58,21 +58,9 @@ export async function onlyObstructsUndo(dialect: Dialect, query: Query, trigger:
   return unrecorded.length === 0 && (recorded.length > 0 || mayRefuse(trigger));
 }
 
-/** The reasons why user triggers might make an undo inexact, each with its fix. */
-interface TriggerHazards {
-  /** Writes that the undo would silently leave in place. */
-  readonly unrecorded: string[];
-  /** Triggers that could make the undo fail. */
-  readonly obstructing: string[];
-}
-
-/** Checks the user triggers of tables that are installed together. */
-export async function triggerHazards(
-  dialect: Dialect,
-  query: Query,
-  tables: readonly TableName[],
-): Promise<TriggerHazards> {
-  const hazards: TriggerHazards = { unrecorded: [], obstructing: [] };
+/** The reasons why the user's triggers might make an undo inexact, each with its fix. `tables` are installed together. */
+export async function triggerHazards(dialect: Dialect, query: Query, tables: readonly TableName[]): Promise<string[]> {
+  const hazards: string[] = [];
   const remedy = `make the trigger check for an undo with ${dialect.isUndoing}`;
   for (const table of tables) {
     for (const trigger of await dialect.triggers(query, table)) {
@@ -80,13 +68,11 @@ export async function triggerHazards(
       const { recorded, unrecorded } = await writesOf(dialect, query, trigger, tables);
       const subject = `the trigger ${trigger.name} of ${table.text}`;
       for (const { text } of unrecorded)
-        hazards.unrecorded.push(
-          `${subject} writes to ${text}, which is not restored; install ${text} first, or ${remedy}`,
-        );
+        hazards.push(`${subject} writes to ${text}, which is not restored; install ${text} first, or ${remedy}`);
       if (unrecorded.length > 0 || dialect.suspend(table, trigger) !== null) continue;
-      if (mayRefuse(trigger)) hazards.obstructing.push(`${subject} may refuse an undo; ${remedy}`);
+      if (mayRefuse(trigger)) hazards.push(`${subject} may refuse an undo; ${remedy}`);
       else if (recorded.length > 0)
-        hazards.obstructing.push(`${subject} may break a constraint of ${recorded[0]!.text} in an undo; ${remedy}`);
+        hazards.push(`${subject} may break a constraint of ${recorded[0]!.text} in an undo; ${remedy}`);
     }
   }
   return hazards;

@@ -99,6 +99,7 @@ export const postgresXa: XaEngine = {
         SELECT DISTINCT held.relation::regclass::text FROM pg_locks own
         JOIN pg_locks held ON held.virtualtransaction = own.virtualtransaction AND held.pid IS NULL
         JOIN pg_class ON pg_class.oid = held.relation AND relkind IN ('r', 'p')
+          AND relnamespace <> 'pg_catalog'::regnamespace
         WHERE own.transactionid = transaction AND own.pid IS NULL ORDER BY 1
       ) AS tables
       FROM pg_prepared_xacts WHERE database = current_database() AND gid LIKE 'quorate:%' ORDER BY prepared`;

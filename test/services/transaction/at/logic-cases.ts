@@ -27,6 +27,9 @@ export function logicCases(fixture: DatabaseFixture): void {
       `CREATE TRIGGER ${name} ${when} FOR EACH ROW EXECUTE FUNCTION ${name}()`,
     );
   };
+  /** A trigger that keeps writing during an undo. MariaDB and MySQL accept it only if it reads the undo's variable. */
+  const writingTrigger = (name: string, when: string, body: string): Promise<void> =>
+    trigger(name, when, dialect === 'mysql' ? `DO @quorate_undoing; ${body}` : body);
   const countVersions = (table: string): Promise<void> =>
     dialect === 'sqlite'
       ? trigger(
@@ -61,20 +64,20 @@ export function logicCases(fixture: DatabaseFixture): void {
       'INSERT INTO totals VALUES (1, 0)',
     );
     await countVersions('purses');
-    const tables = ['totals', 'purses', 'entries', 'nodes'];
-    for (const table of tables) await at.install(table);
-    await trigger(
+    await writingTrigger(
       'z_book',
       'AFTER INSERT ON entries',
       'UPDATE purses SET money = money + NEW.amount WHERE id = NEW.purse',
     );
-    await trigger(
+    await writingTrigger(
       'a_unbook',
       'AFTER DELETE ON entries',
       'UPDATE purses SET money = money - OLD.amount WHERE id = OLD.purse',
     );
+    const tables = ['totals', 'purses', 'entries', 'nodes'];
+    for (const table of tables) await at.install(table);
     await countVersions('nodes');
-    await trigger('tally', 'AFTER UPDATE ON purses', 'UPDATE totals SET changes = changes + 1');
+    await writingTrigger('tally', 'AFTER UPDATE ON purses', 'UPDATE totals SET changes = changes + 1');
     let undone = 0;
     const seeds = seedsFor(9, 400);
     for (const seed of seeds) {
@@ -237,9 +240,9 @@ export function logicCases(fixture: DatabaseFixture): void {
       'CREATE TABLE loads (id int PRIMARY KEY, card int, amount int, FOREIGN KEY (card) REFERENCES cards (id))',
       'INSERT INTO cards VALUES (1, 7)',
     );
+    await writingTrigger('add_load', 'AFTER INSERT ON loads', 'UPDATE cards SET money = money + NEW.amount');
+    await writingTrigger('remove_load', 'AFTER DELETE ON loads', 'UPDATE cards SET money = money - OLD.amount');
     for (const table of ['cards', 'loads']) await at.install(table);
-    await trigger('add_load', 'AFTER INSERT ON loads', 'UPDATE cards SET money = money + NEW.amount');
-    await trigger('remove_load', 'AFTER DELETE ON loads', 'UPDATE cards SET money = money - OLD.amount');
     // Some servers can replace a referenced row only with foreign key checks off.
     const replace = {
       postgres: ['WITH gone AS (DELETE FROM cards RETURNING id) INSERT INTO cards SELECT id, 7 FROM gone'],

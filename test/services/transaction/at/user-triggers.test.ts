@@ -23,11 +23,8 @@ it.each([
   ['SELECT 1 INTO variable', {}, false, []],
 ])('for the trigger "%s" with the options %j, `onlyObstructsUndo` returns %s', async (text, more, hinders, doubts) => {
   const trigger = { name: 'g', text, isBefore: false, isEnabled: true, ...more };
-  const doubtsIn = async (dialect: Dialect) => {
-    const scripted = { ...dialect, columns, triggers: async () => [trigger] };
-    const { unrecorded, obstructing } = await triggerHazards(scripted, query, [parseName('mysql', 'x')]);
-    return [...unrecorded, ...obstructing];
-  };
+  const doubtsIn = (dialect: Dialect) =>
+    triggerHazards({ ...dialect, columns, triggers: async () => [trigger] }, query, [parseName('mysql', 'x')]);
   expect(await onlyObstructsUndo({ ...postgres, columns }, query, trigger)).toBe(hinders);
   expect(await doubtsIn(mysql)).toEqual(doubts.map((doubt): unknown => expect.stringContaining(doubt)));
   expect(await doubtsIn(postgres)).toHaveLength(text.includes('plain') ? doubts.length : 0);

@@ -60,7 +60,7 @@ export function halfMessageCases(fixture: DatabaseFixture): void {
   it('sends the message on a retry if the first call committed but failed to submit it', async () => {
     const failing = intercept(
       local,
-      (text, run) => (/^INSERT.* INTO half_outbox/.test(text) ? Promise.reject(connectionReset()) : run()),
+      (text, run) => (/^INSERT.* INTO \S*half_outbox/.test(text) ? Promise.reject(connectionReset()) : run()),
       clock,
     );
     const errors: unknown[] = [];

@@ -22,7 +22,9 @@ onEachServer('a saga with two XA branches', (here) => {
       return result;
     };
     const database = intercept(here.database, note, new VirtualClock());
-    const branch = new XaBranches(database, { coordinator }).branch((query) => query('SELECT 1'));
+    const branches = new XaBranches(database, { coordinator });
+    await branches.createTable();
+    const branch = branches.branch((query) => query('SELECT 1'));
     const kind = saga('transfer', async (step: Step) => {
       await step('debit', branch);
       await step('credit', branch);
