@@ -115,6 +115,13 @@ onEachDatabase(
         expect(await money()).toEqual([100, 100]);
       });
 
+      it("finds the outbox's table inside the ORM's transaction, without `createTable`", async () => {
+        await orm.transaction(
+          async (query) => void (await new Outbox(fixture.database).add(query, { key: 'k', body: 1 })),
+        );
+        expect(await keys()).toEqual(['k']);
+      });
+
       it("runs outbox, inbox and fence calls inside the ORM's transaction", async () => {
         const verdicts: unknown[] = [];
         const handle = (end: () => unknown) =>
