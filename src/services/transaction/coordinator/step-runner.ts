@@ -351,7 +351,7 @@ export class StepRunner {
   }
 
   #encode({ name }: ExecutedStep, result: unknown): string {
-    checkResponse(result, this.#settings.clock, this.#settings);
+    checkResponse(result, this.#settings.clock);
     return encodeResult(name, result);
   }
 
