@@ -56,6 +56,11 @@ export class OpenCalls<Key, Call extends OpenCall<never>> {
     return this.#calls.has(key);
   }
 
+  /** The call with this key, which stays open. */
+  get(key: Key): Call | undefined {
+    return this.#calls.get(key);
+  }
+
   /** Removes and returns a call. */
   take(key: Key): Call | undefined {
     const call = this.#calls.get(key);

@@ -4,6 +4,7 @@ import { MalformedError } from '../../../base/core/errors.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { decodeBlocks } from '../../../io/driver/blocks.ts';
+import { checkpoint } from '../../../io/driver/checkpoint.ts';
 import type { OptionGuard } from '../../../io/driver/option-guard.ts';
 import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.ts';
 import { replayGroup } from '../../../io/driver/replay-group.ts';
@@ -79,6 +80,11 @@ export class CommitJournal<Write = unknown, State = unknown> {
     this.#state = state;
     const chunks = (): AsyncIterable<Uint8Array> => recordChunks(this.#currentRecords());
     this.#checkpoints = new RecordCheckpoints({ journal, group, everyBytes: CHECKPOINT_EVERY_BYTES, chunks, report });
+  }
+
+  /** Writes an empty checkpoint to a new journal, so that a journal that is empty later on must have been lost. */
+  markUsed(): Promise<void> {
+    return checkpoint(this.#journal, this.#group, recordChunks([]), { keepFrom: Infinity, carry: [] });
   }
 
   /** Persists records that have already been applied to the state. */

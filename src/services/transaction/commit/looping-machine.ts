@@ -7,8 +7,8 @@ import type { Input } from '../../../base/core/machine.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { isEmpty } from './commit-history.ts';
-import type { HeuristicOutcome, Vote } from './participant.ts';
-import type { CommitCommand, CommitOutput, JournalLost } from './protocol.ts';
+import type { CommitDecision, HeuristicOutcome, Vote } from './participant.ts';
+import type { CommitCommand, CommitOutput, MissingRecords } from './protocol.ts';
 
 /** The state that a {@link LoopingMachine} requires. */
 interface RoundState {
@@ -73,6 +73,7 @@ interface ParticipantRole extends Role<unknown, unknown, never, never> {
   onLocalEnd(transaction: string, heuristic: HeuristicOutcome | null): void;
   /** Handles a transaction that the local resource already had prepared at startup. */
   onRecovered(transaction: string): void;
+  onOperatorDecision?(transaction: string, decision: CommitDecision): void;
 }
 
 /**
@@ -130,6 +131,7 @@ export abstract class LoopingMachine<Message, Write, State extends RoundState> e
     else if (command.type === 'recorded') this.coordination.onDecisionRecorded?.(command);
     else if (command.type === 'voted') this.participation.onLocalVote(command.transaction, command.vote);
     else if (command.type === 'ended') this.participation.onLocalEnd(command.transaction, command.heuristic);
+    else if (command.type === 'settled') this.participation.onOperatorDecision?.(command.transaction, command.decision);
     else this.participation.onRecovered(command.transaction);
   }
 
@@ -157,5 +159,5 @@ export interface RoleEffects<Message, Write> {
   /** Emits an output once all earlier writes are durable. */
   output(output: CommitOutput): void;
   /** Emits an output immediately. It must stay valid if a crash loses the pending writes. */
-  outputImmediately(output: CommitOutput | JournalLost): void;
+  outputImmediately(output: CommitOutput | MissingRecords): void;
 }

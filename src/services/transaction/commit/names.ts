@@ -47,9 +47,7 @@ export function oneOf<Value>(...values: readonly Value[]): Parse<Value> {
   return (input) => values.find((value) => value === input);
 }
 
-/**
- * Copies the valid optional fields of `input` to `parsed`. Compatibility: version 0.2.0 writes none of these fields.
- */
+/** Copies the valid optional fields of `input` to `parsed`. */
 export function withOptional<Value extends object>(
   parsed: Value | undefined,
   input: unknown,
@@ -63,12 +61,9 @@ export function withOptional<Value extends object>(
   return parsed;
 }
 
-/**
- * Compatibility: a message or record type without the optional fields that were added after version 0.2.0, which
- * {@link withOptional} parses.
- */
+/** A message or record type without its optional fields, which {@link withOptional} parses. */
 export type WithoutOptionalFields<Value> = Value extends unknown
-  ? Omit<Value, 'journal' | 'journals' | 'usedLog' | 'asks' | 'aborted' | 'outcome'>
+  ? Omit<Value, 'journal' | 'journals' | 'usedLog' | 'asks' | 'aborted' | 'outcome' | 'forgetful' | 'unproven'>
   : never;
 
 // Parses a transaction name. This parser and those below cover the fields that all protocols share.

@@ -2,7 +2,7 @@ import { copyData } from '../../../base/core/copy-data.ts';
 import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkBoolean, checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter, warn, type Report } from '../../../base/core/report.ts';
+import { reporter, type Report } from '../../../base/core/report.ts';
 import { systemSeed } from '../../../base/core/system.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
 import { Lifetime } from '../../../base/waiting/lifetime.ts';
@@ -26,7 +26,7 @@ import type {
   CommitProblem,
   CommitStatus,
   HeuristicReport,
-  JournalLost,
+  MissingRecords,
 } from './protocol.ts';
 import { DecisionRecorder } from './decision-recorder.ts';
 import { BackgroundRetries, type ReportProblem } from './background-retries.ts';
@@ -56,9 +56,15 @@ export interface CommitCallOptions extends CallOptions {
    * the participants for the decision, and waits while one of them is in doubt or unreachable. If none has a record, it
    * rejects with `commit-unknown`.
    *
-   * @defaultValue false: a transaction that the nodes have forgotten counts as new, and can wrongly return `aborted`
+   * @defaultValue false: the call starts a new attempt, which aborts the transaction if its work is gone
    */
   readonly retry?: boolean | undefined;
+}
+
+interface CommitCall extends OpenCall<CommitDecision> {
+  readonly participants: readonly NodeId[];
+  /** Ends the search for the outcome, if the call has one. */
+  search?: AbortController;
 }
 
 /** The current status of a {@link CommitNode}. */
@@ -101,7 +107,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   readonly #resource: ResourceManager;
   readonly #recorder: DecisionRecorder | null;
   /** The pending calls by transaction. A retry whose transaction already has a call gets a key of its own. */
-  readonly #calls: OpenCalls<string | symbol, OpenCall<CommitDecision>>;
+  readonly #calls: OpenCalls<string | symbol, CommitCall>;
   readonly #report: Report;
   /**
    * The results of `commit` calls since this node opened. {@link outcome} needs them, because the protocols do not
@@ -117,6 +123,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * @throws MalformedError if the journal's records for this `group` were written by another protocol, or if
    * another protocol left a transaction prepared
    * @throws QuorateError with code `journal-mismatch` if `acceptors` has changed while this node has open transactions
+   * @throws QuorateError with code `journal-lost` if the participant has prepared transactions, but the journal is empty
    */
   static async open(options: CommitNodeOptions): Promise<CommitNode> {
     const resolved = resolveCommitNodeOptions(options);
@@ -130,8 +137,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const { coordinating, inDoubt } = protocol.status(state);
     if (coordinating + inDoubt.length + prepared.length > 0)
       guard?.requireUnchanged('open it with the earlier list until its open transactions have ended');
-    if (journal.wasEmpty && prepared.length > 0)
-      warn(resolved, 'journal-lost', emptyJournalWarning(transport.id, prepared));
+    if (journal.wasEmpty && prepared.length > 0) throw emptyJournalError(transport.id, prepared);
+    if (journal.wasEmpty && participant.prepared !== undefined) await journal.markUsed();
     return new CommitNode(resolved, journal, state, prepared);
   }
 
@@ -156,8 +163,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const submit = (command: CommitCommand): void => this.#driver.command(command);
     this.#retries = new BackgroundRetries(clock);
     this.#resource = new ResourceManager(participant, journal, this.#retries, submit, report);
-    // With a lost journal, prepared work is aborted even if other participants have committed.
-    if (!journal.wasEmpty) this.#resource.addPrepared(preparedTransactions);
+    this.#resource.addPrepared(preparedTransactions);
     const { decisions } = protocol;
     this.#recorder = decisions ? new DecisionRecorder(decisions, this.#retries, submit, report) : null;
     const machine = protocol.create(transport.id, state, systemSeed());
@@ -194,7 +200,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * @throws QuorateError with outcome `failed` if this call did not start the commit. The code is `overloaded`,
    * `closed`, or, without `retry`, `commit-pending` if this node is already committing this transaction. With outcome
    * `unknown`, the transaction may still commit. The code is then `timeout`, or `closed` or `node-failed` if the node
-   * stopped during the call, or `commit-unknown` if no node has a record of a `retry`
+   * stopped during the call, or `commit-unknown` if no node has a record of a `retry`, or if all participants
+   * refuse a transaction that they may have committed and forgotten
    */
   async commit(
     transaction: string,
@@ -212,10 +219,17 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     } as const;
     const isRetry = checkBoolean('retry', options?.retry ?? false);
     if (!isRetry && this.#calls.has(transaction)) throw pendingError(transaction);
-    const begin = (call: OpenCall<CommitDecision>): void => {
-      if (isRetry) return this.#beginRetry(transaction, command.participants, call);
-      this.#calls.add(transaction, call);
-      this.#driver.command(command);
+    const begin = ({ deadline, resolve, reject }: OpenCall<CommitDecision>): void => {
+      const key = this.#calls.has(transaction) ? Symbol(transaction) : transaction;
+      const call: CommitCall = {
+        deadline,
+        participants: command.participants,
+        resolve: (decision) => (call.search?.abort(), resolve(decision)),
+        reject: (reason) => (call.search?.abort(), reject(reason)),
+      };
+      this.#calls.add(key, call);
+      if (isRetry) this.#search(transaction, key);
+      else this.#driver.command(command);
     };
     return openCall(this.#calls.deadline(), options, begin, this.#options.clock);
   }
@@ -298,23 +312,19 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     return this.#lifetime.dispose(this);
   }
 
-  #beginRetry(transaction: string, participants: readonly NodeId[], call: OpenCall<CommitDecision>): void {
+  /** Answers the call with this key from the records of this node and the participants. */
+  #search(transaction: string, key: string | symbol): void {
+    const call = this.#calls.get(key);
+    if (call === undefined || call.search !== undefined) return;
     const { transport, clock } = this.#options;
-    const ended = new AbortController();
-    const { signal } = ended;
-    const key = this.#calls.has(transaction) ? Symbol(transaction) : transaction;
-    this.#calls.add(key, {
-      deadline: call.deadline,
-      resolve: (decision) => (ended.abort(), call.resolve(decision)),
-      reject: (reason) => (ended.abort(), call.reject(reason)),
-    });
+    const { signal } = (call.search = new AbortController());
     const ask = async (id: NodeId): Promise<KnownOutcome> => {
       if (id !== transport.id) return askForOutcome(this.#operatorRequests!, id, transaction, signal);
       return key !== transaction && this.#calls.has(transaction) ? 'pending' : this.#knownOutcome(transaction);
     };
     // Once this call has ended, a later call may wait under the same name.
     const takeCall = () => (signal.aborted ? undefined : this.#calls.take(key));
-    searchOutcome({ transaction, nodes: new Set([transport.id, ...participants]), clock, signal, ask }).then(
+    searchOutcome({ transaction, nodes: new Set([transport.id, ...call.participants]), clock, signal, ask }).then(
       (decision) => takeCall()?.resolve(decision),
       (error: unknown) => takeCall()?.reject(error),
     );
@@ -329,7 +339,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     return (await this.outcome(transaction)) === 'committed' ? 'committed' : withoutCommit;
   }
 
-  #deliver(output: CommitOutput | JournalLost): void {
+  #deliver(output: CommitOutput | MissingRecords): void {
     switch (output.type) {
       case 'prepare':
         return this.#resource.prepare(output.transaction);
@@ -338,6 +348,10 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       case 'decided':
         recordOutcome(this.#commitResults, output.transaction, output.decision);
         return this.#calls.take(output.transaction)?.resolve(output.decision);
+      case 'unproven':
+        return this.#search(output.transaction, output.transaction);
+      case 'undecidable':
+        return this.#adoptSettlement(output.transaction);
       case 'refused':
         return this.#calls.take(output.transaction)?.reject(overloadedError(output.limit));
       case 'record':
@@ -357,6 +371,11 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     }
   }
 
+  #adoptSettlement(transaction: string): void {
+    const decision = this.#journal.settlements.get(transaction)?.settled;
+    if (decision !== undefined) this.#driver.command({ type: 'settled', transaction, decision });
+  }
+
   #onEnded(reason: Error): void {
     void this.#operatorRequests?.close();
     this.#retries.close();
@@ -370,31 +389,29 @@ function heuristicError({ transaction, participant, decision, outcome }: Heurist
   return new QuorateError('needs-attention', message, { outcome: 'unknown' });
 }
 
-function journalLostError({ transaction, acceptor }: JournalLost & { type: 'journalLost' }): QuorateError {
+function journalLostError({ transaction, acceptor }: MissingRecords & { type: 'journalLost' }): QuorateError {
   const problem = `the acceptor ${acceptor} has lost its journal, and may have forgotten votes of ${transaction}`;
-  const remedy = 'start all other acceptors; if most have lost their journals, compare the outcome on all participants';
+  const remedy = 'start all other acceptors; if most have lost their journals, settle the transaction manually';
   return new QuorateError('journal-lost', `${problem}: ${remedy}`, { outcome: 'unknown' });
 }
 
-function decisionLostError({ transaction, participant }: JournalLost & { type: 'decisionLost' }): QuorateError {
-  const problem = `this coordinator has lost its journal, so it tells ${participant} to abort ${transaction}`;
-  const remedy = 'if other participants have committed it, repair the data by hand';
+function decisionLostError({ transaction, participant }: MissingRecords & { type: 'decisionLost' }): QuorateError {
+  const problem = `this coordinator has lost its journal, so it cannot tell ${participant} how ${transaction} ended`;
+  const remedy = 'restore the journal, or check the other participants and settle the transaction manually';
   return new QuorateError('journal-lost', `${problem}: ${remedy}`, { outcome: 'unknown' });
 }
 
-function logMissingError({ transaction, participant }: JournalLost & { type: 'logMissing' }): QuorateError {
+function logMissingError({ transaction, participant }: MissingRecords & { type: 'logMissing' }): QuorateError {
   const problem = `${participant} waits for ${transaction}, which began with a decision log that this coordinator no longer has`;
   const remedy = 'restore the decisions option until the transaction has ended, or settle it manually';
   return new QuorateError('decision-log-missing', `${problem}; ${remedy}`, { outcome: 'unknown' });
 }
 
-/**
- * The message for prepared transactions with an empty journal. It is only a warning, because a crash before the node's
- * very first vote looks the same.
- */
-function emptyJournalWarning(id: NodeId, prepared: readonly string[]): string {
-  const problem = `the journal of ${id} is empty, so it aborts the prepared transactions ${prepared.join(', ')}`;
-  return `${problem}; if the journal was lost, check whether other participants have committed them`;
+function emptyJournalError(id: NodeId, prepared: readonly string[]): QuorateError {
+  const names = `${prepared.slice(0, 10).join(', ')}${prepared.length > 10 ? ` and ${prepared.length - 10} more` : ''}`;
+  const problem = `the journal of ${id} is empty, but its participant has prepared ${names}, which others may have committed`;
+  const remedy = 'restore the journal, or commit or abort that work by hand as the other participants did';
+  return new QuorateError('journal-lost', `${problem}; ${remedy}`);
 }
 
 function notInDoubtError(transaction: string, inDoubt: readonly string[]): QuorateError {

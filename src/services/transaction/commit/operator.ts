@@ -78,10 +78,7 @@ export async function askForOutcome(
   signal: AbortSignal,
 ): Promise<KnownOutcome> {
   const reply = await requests.request(node, { type: 'outcome', transaction }, { signal });
-  // Compatibility: version 1.0.0 answers with its report, which has no outcomes.
-  const { inDoubt } = Object(reply) as { readonly inDoubt?: unknown };
-  if (reply === 'pending' || (Array.isArray(inDoubt) && inDoubt.includes(transaction))) return 'pending';
-  return parseDecision(reply) ?? 'unknown';
+  return reply === 'pending' ? reply : (parseDecision(reply) ?? 'unknown');
 }
 
 /** Inspects and settles the transactions of `CommitNode`s from another process, over a transport that reaches them. */

@@ -1,6 +1,7 @@
 /**
- * Answers a retry of `commit` from the records of the participants. It starts no new attempt: a participant votes no on
- * a transaction that it has finished and forgotten, so a new attempt cannot tell an abort from an old commit.
+ * Answers a retry of `commit`, or a call whose result the protocol cannot prove, from the records of the participants.
+ * It starts no new attempt: a participant votes no on a transaction that it has finished and forgotten, so a new
+ * attempt cannot tell an abort from an old commit.
  */
 import type { Clock } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
@@ -21,7 +22,8 @@ export interface OutcomeSearch {
   ask(node: NodeId): Promise<KnownOutcome>;
 }
 
-const POLL_MS = 200;
+const FIRST_POLL_MS = 5;
+const MAX_POLL_MS = 200;
 
 /**
  * Resolves with the first decision that a node reports. Keeps asking nodes that are undecided or unreachable.
@@ -31,7 +33,7 @@ const POLL_MS = 200;
 export function searchOutcome(search: OutcomeSearch): Promise<CommitDecision> {
   return Promise.any(Array.from(search.nodes, (node) => pollForDecision(search, node))).catch(() => {
     const problem = `no participant has a record of ${search.transaction}, so it may have committed long ago`;
-    const remedy = 'check your data, and call commit without retry only if the change is missing';
+    const remedy = 'check your data: if the change is missing, the transaction has not committed';
     throw new QuorateError('commit-unknown', `${problem}; ${remedy}`, { outcome: 'unknown' });
   });
 }
@@ -39,11 +41,11 @@ export function searchOutcome(search: OutcomeSearch): Promise<CommitDecision> {
 /** Rejects if the node has no record, or the search has ended. */
 async function pollForDecision(search: OutcomeSearch, node: NodeId): Promise<CommitDecision> {
   const { clock, signal } = search;
-  while (!signal.aborted) {
+  for (let polls = 0; !signal.aborted; polls++) {
     const known = await search.ask(node).catch(() => 'pending' as const);
     if (known === 'unknown') break;
     if (known !== 'pending') return known;
-    await sleepInBackground(clock, POLL_MS, signal);
+    await sleepInBackground(clock, Math.min(FIRST_POLL_MS * 2 ** polls, MAX_POLL_MS), signal);
   }
   throw new Error(`${node} has reported no decision`);
 }

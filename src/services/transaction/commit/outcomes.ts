@@ -8,6 +8,9 @@
 import { addToHistory, emptyHistory, findInHistory, isEmpty, type CommitHistory } from './commit-history.ts';
 import type { CommitDecision } from './participant.ts';
 
+/** An outcome that a node has seen. `unproven`: a commit that may have been chosen after an abort was forgotten. */
+export type Witnessed = CommitDecision | 'unproven';
+
 /** The part of a protocol's state that outlives its transactions. Each history is bounded separately. */
 export interface Outcomes {
   /** The commits that the protocol relies on this node to remember. */
@@ -18,13 +21,15 @@ export interface Outcomes {
    * The outcomes of transactions that other nodes began. They are kept separately, so that they cannot evict the
    * outcomes above.
    */
-  witnessed?: CommitHistory<CommitDecision>;
+  witnessed?: CommitHistory<Witnessed>;
 }
 
 /** The recorded outcome of a transaction, if any. */
 export function outcomeOf({ remembered, aborted, witnessed }: Outcomes, name: string): CommitDecision | undefined {
   if (findInHistory(aborted, name) !== undefined) return 'aborted';
-  return findInHistory(remembered, name) === undefined ? findInHistory(witnessed, name) : 'committed';
+  if (findInHistory(remembered, name) !== undefined) return 'committed';
+  const outcome = findInHistory(witnessed, name);
+  return outcome === 'unproven' ? 'committed' : outcome;
 }
 
 /** Whether the histories may have evicted a commit. */
@@ -39,6 +44,6 @@ export function recordOutcome(outcomes: Outcomes, name: string, decision: Commit
 }
 
 /** Records the outcome of a transaction that another node began. The first outcome of a name wins. */
-export function recordWitnessed(outcomes: Outcomes, name: string, decision: CommitDecision): void {
+export function recordWitnessed(outcomes: Outcomes, name: string, decision: Witnessed): void {
   if (outcomeOf(outcomes, name) === undefined) addToHistory((outcomes.witnessed ??= emptyHistory()), name, decision);
 }

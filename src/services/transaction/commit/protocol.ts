@@ -24,6 +24,8 @@ export type CommitCommand =
   | { readonly type: 'ended'; readonly transaction: string; readonly heuristic: HeuristicOutcome | null }
   /** The decision log has this decision, which may differ from the one that was proposed. */
   | (DecisionRecord & { readonly type: 'recorded' })
+  /** The answer to `undecidable`: the operator's choice replaces the lost decision. @internal */
+  | { readonly type: 'settled'; readonly transaction: string; readonly decision: CommitDecision }
   /** The local participant had this transaction prepared when the node opened. Comes before all other inputs. */
   | { readonly type: 'found'; readonly transaction: string };
 
@@ -47,12 +49,16 @@ export type CommitOutput =
   | { readonly type: 'heuristic'; readonly report: HeuristicReport };
 
 /**
- * Extra outputs of a protocol machine, which report that a node may have lost its records of a transaction. The loss is
- * detected through a random id that is stored in each journal.
+ * Extra outputs of the built-in machines, which report that records of a transaction are missing. The loss of a journal
+ * is detected through a random id that is stored in it.
  */
-export type JournalLost =
+export type MissingRecords =
+  /** The answer to `commit` if the attempt has ended, but an earlier one may have ended differently and been forgotten. */
+  | { readonly type: 'unproven'; readonly transaction: string }
+  /** The decision is lost. If an operator has settled the transaction on this node, the answer is `settled`. */
+  | { readonly type: 'undecidable'; readonly transaction: string }
   | { readonly type: 'journalLost'; readonly transaction: string; readonly acceptor: NodeId }
-  /** This coordinator began the transaction with a different journal, and now tells the participant to abort. */
+  /** This coordinator began the transaction with a different journal, so it cannot answer the participant. */
   | { readonly type: 'decisionLost'; readonly transaction: string; readonly participant: NodeId }
   /** This coordinator began the transaction with a decision log, and cannot answer the participant without that log. */
   | { readonly type: 'logMissing'; readonly transaction: string; readonly participant: NodeId };

@@ -14,7 +14,7 @@ export interface Settlement {
   readonly at: number;
   /**
    * The real decision; `null` until this node learns it. If it differs from `settled`, an operator must repair the
-   * data.
+   * data. If the real decision was lost with a journal, `settled` takes its place.
    */
   readonly decided: CommitDecision | null;
 }

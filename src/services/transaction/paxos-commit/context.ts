@@ -4,10 +4,19 @@ import { nextRandom } from '../../../base/core/random.ts';
 import { exponentialMs } from '../../../base/waiting/index.ts';
 import type { PendingEffects } from '../../../replication/consensus/turn.ts';
 import { outcomeOf } from '../commit/outcomes.ts';
-import type { CommitOutput, JournalLost } from '../commit/protocol.ts';
+import type { CommitOutput, MissingRecords } from '../commit/protocol.ts';
 import type { PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.ts';
 import type { ResolvedPaxosCommitOptions } from './options.ts';
-import { newTransaction, replay, type PaxosCommitState, type Transaction } from './state.ts';
+import {
+  FORGETFUL_RECORD,
+  isForgetful,
+  isUnprovenCommit,
+  newTransaction,
+  provenOutcome,
+  replay,
+  type PaxosCommitState,
+  type Transaction,
+} from './state.ts';
 
 /** The context passed to every Paxos Commit handler: options, state and pending effects. */
 export interface PaxosCommit extends PendingEffects<PaxosCommitMessage, CommitOutput, PaxosCommitRecord> {
@@ -35,17 +44,35 @@ export function sendDurably(pc: PaxosCommit, to: NodeId, baseMessage: PaxosCommi
   const message = journal === undefined ? baseMessage : { ...baseMessage, journal };
   const after = pc.state.writeCount;
   if (to === pc.id) pc.state.toSelf.push({ message, after });
-  else pc.messages = addEffect(pc.messages, { to, message, after });
+  else send(pc, to, message, after);
 }
 
 /** Sends a message immediately. It must stay valid if this node crashes. */
 export function sendImmediately(pc: PaxosCommit, to: NodeId, message: PaxosCommitMessage): void {
   if (to === pc.id) pc.inbox.push(message);
-  else pc.messages = addEffect(pc.messages, { to, message, after: 0 });
+  else send(pc, to, message, 0);
+}
+
+function send(pc: PaxosCommit, to: NodeId, baseMessage: PaxosCommitMessage, after: number): void {
+  const message = isForgetful(pc.state) ? { ...baseMessage, forgetful: true } : baseMessage;
+  pc.messages = addEffect(pc.messages, { to, message, after });
+}
+
+/** Remembers permanently that a peer may have evicted outcomes. */
+export function recordForgetfulPeer(pc: PaxosCommit): void {
+  if (pc.state.hasForgetfulPeer === true) return;
+  write(pc, FORGETFUL_RECORD);
+  replay(pc.state, FORGETFUL_RECORD);
+}
+
+/** Answers the caller of a transaction that has a decision. */
+export function answerCaller(pc: PaxosCommit, transaction: string): void {
+  const decision = provenOutcome(pc.state, transaction);
+  output(pc, decision === undefined ? { type: 'unproven', transaction } : { type: 'decided', transaction, decision });
 }
 
 /** Emits an output without waiting for this node's disk. */
-export function output(pc: PaxosCommit, event: CommitOutput | JournalLost): void {
+export function output(pc: PaxosCommit, event: CommitOutput | MissingRecords): void {
   pc.outputs = addEffect(pc.outputs, { output: event as CommitOutput, after: 0 });
 }
 
@@ -85,11 +112,19 @@ function haveSameParticipants({ participants }: Roles, other: Roles): boolean {
  * abort is remembered only if a ballot may have chosen it. An abort caused by a participant's `no` needs no record,
  * because no ballot can then commit.
  */
-export function forget(pc: PaxosCommit, { name, recorded, roles, decision, promised }: Transaction): void {
+export function forget(pc: PaxosCommit, tx: Transaction): void {
+  const { name, recorded, roles, decision, promised } = tx;
+  const unproven = isUnprovenCommit(pc.state, tx);
   // The record's `isCommitted` covers only the commits that this node led. Any other outcome goes into `outcome`.
-  const isCommitted = roles.leader === pc.id && decision === 'committed';
+  const isCommitted = roles.leader === pc.id && decision === 'committed' && !unproven;
   const outcome = !isCommitted && (decision === 'committed' || promised !== null) ? decision : null;
-  const record = { type: 'forgotten', transaction: name, isCommitted, ...(outcome && { outcome }) } as const;
+  const record = {
+    type: 'forgotten',
+    transaction: name,
+    isCommitted,
+    ...(outcome && { outcome }),
+    ...(unproven && { unproven }),
+  } as const;
   if (recorded) write(pc, record);
   replay(pc.state, record);
 }

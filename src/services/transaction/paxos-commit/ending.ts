@@ -1,7 +1,7 @@
 /**
  * The last phase of Paxos Commit: announcing the decision, carrying it out, and forgetting the transaction.
  *
- * Compatibility: three fields of the public `Transaction` state keep their released names.
+ * It uses three fields of `Transaction`:
  * - `owing`: the nodes that have not acknowledged the decision
  * - `informant`: the node that sent the decision, and awaits this node's acknowledgement
  * - `asked`: whether a local caller is waiting for the decision
@@ -9,6 +9,7 @@
 import type { NodeId } from '../../../base/core/node-id.ts';
 import type { CommitDecision, HeuristicOutcome } from '../commit/participant.ts';
 import {
+  answerCaller,
   setRetryTimer,
   resetTakeoverTimer,
   forget,
@@ -29,7 +30,7 @@ export function learnDecision(pc: PaxosCommit, tx: Transaction, decision: Commit
   tx.decision = decision;
   tx.attempt = null;
   tx.asked = false;
-  if (hasCaller) output(pc, { type: 'decided', transaction, decision });
+  if (hasCaller) answerCaller(pc, transaction);
   // A commit needed this participant's vote, so if it has no work (`idle`), it has already finished and forgotten the
   // transaction.
   const hasFinishedWork = work === 'ended' || (work === 'idle' && decision === 'committed');
@@ -79,6 +80,14 @@ export function announce(pc: PaxosCommit, tx: Transaction, done: readonly NodeId
   tx.attempts = 0;
   resendDecision(pc, tx);
   forgetIfAcknowledged(pc, tx);
+}
+
+/** Ends a transaction whose votes are lost as the operator has chosen, on all nodes. */
+export function onOperatorDecision(pc: PaxosCommit, transaction: string, decision: CommitDecision): void {
+  const tx = pc.state.transactions[transaction];
+  if (tx?.decision !== null) return;
+  learnDecision(pc, tx, decision);
+  announce(pc, tx, []);
 }
 
 /** Resends the decision to the nodes that have not acknowledged it. */

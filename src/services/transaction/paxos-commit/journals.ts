@@ -11,8 +11,7 @@ import { identityRecord, NO_TRANSACTION, type Transaction } from './state.ts';
  * later transactions. Instead, each transaction lists the journals that the acceptors had when it began, and only those
  * count towards a majority.
  *
- * Compatibility: identities travel in fields that version 0.2.0 ignores. Nothing is checked where an identity is
- * unknown.
+ * Stored format: a transaction of version 0.2.0 lists no journals. Nothing is checked where an identity is unknown.
  */
 
 /**

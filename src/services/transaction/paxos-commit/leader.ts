@@ -9,6 +9,7 @@ import { ballotAbove, compareBallots } from '../../../replication/paxos/ballot.t
 import type { Vote } from '../commit/participant.ts';
 import { persistPromise } from './acceptor.ts';
 import {
+  answerCaller,
   setRetryTimer,
   resetTakeoverTimer,
   openTransaction,
@@ -24,8 +25,7 @@ import { paxosOutcome, type Attempt, type Transaction } from './state.ts';
 
 /** Handles a local request to commit. This node becomes the leader, unless the transaction already has one. */
 export function commit(pc: PaxosCommit, transaction: string, participants: readonly NodeId[]): void {
-  const decision = paxosOutcome(pc.state, transaction);
-  if (decision !== undefined) return output(pc, { type: 'decided', transaction, decision });
+  if (paxosOutcome(pc.state, transaction) !== undefined) return answerCaller(pc, transaction);
   const tx = pc.state.transactions[transaction];
   if (tx !== undefined) {
     tx.asked = true;
@@ -104,7 +104,11 @@ export function handlePromise(
   attempt.promises[from] = accepted;
   checkJournal(pc, tx, from, journal);
   if (!hasQuorum(pc, tx, Object.keys(attempt.promises))) return;
-  attempt.votes = votesToPropose(Object.values(attempt.promises));
+  const votes = votesToPropose(Object.values(attempt.promises));
+  // If a majority has lost its journals, a missing vote may have been chosen all the same.
+  if (votes.includes('no') && (tx.replaced?.length ?? 0) >= majoritySize(pc.options.acceptors.length))
+    return output(pc, { type: 'undecidable', transaction });
+  attempt.votes = votes;
   sendRequests(pc, tx);
 }
 
@@ -131,6 +135,7 @@ export function handleAccepted(
   attempt.acceptors.push(from);
   checkJournal(pc, tx, from, journal);
   if (!hasQuorum(pc, tx, attempt.acceptors)) return;
+  if (ballot === null) tx.isFirstBallot = true;
   if (votes.includes('no')) rememberAbort(pc, transaction, tx.roles);
   learnDecision(pc, tx, votes.includes('no') ? 'aborted' : 'committed');
   // Read-only voters get the decision too. They keep a record until then, and could otherwise take over and abort a

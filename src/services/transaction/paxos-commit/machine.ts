@@ -3,8 +3,16 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { takeEffects } from '../../../replication/consensus/turn.ts';
 import type { CommitCommand, CommitOutput } from '../commit/protocol.ts';
 import { handleBegin, handlePropose, handleVote } from './acceptor.ts';
-import { resetTakeoverTimer, type PaxosCommit } from './context.ts';
-import { announce, handleEnd, handleForget, handleEnded, onLocalWorkEnded, resendDecision } from './ending.ts';
+import { recordForgetfulPeer, resetTakeoverTimer, type PaxosCommit } from './context.ts';
+import {
+  announce,
+  handleEnd,
+  handleForget,
+  handleEnded,
+  onLocalWorkEnded,
+  onOperatorDecision,
+  resendDecision,
+} from './ending.ts';
 import { forgetJournal, recordJournalIdentity, watchJournals } from './journals.ts';
 import {
   retryAttempt,
@@ -85,6 +93,7 @@ function onPeerChange(pc: PaxosCommit, id: NodeId, up: boolean): void {
 
 function receive(pc: PaxosCommit, from: NodeId, message: PaxosCommitMessage): void {
   recordJournalIdentity(pc, from, message);
+  if (message.forgetful === true) recordForgetfulPeer(pc);
   switch (message.type) {
     case 'prepare':
       return handlePrepare(pc, from, message);
@@ -120,6 +129,8 @@ function runCommand(pc: PaxosCommit, command: CommitCommand): void {
       return onLocalWorkEnded(pc, command.transaction, command.heuristic);
     case 'found':
       return recover(pc, command.transaction);
+    case 'settled':
+      return onOperatorDecision(pc, command.transaction, command.decision);
     case 'recorded': // the reply to `record`, which this machine never emits
   }
 }

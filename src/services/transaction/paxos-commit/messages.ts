@@ -25,6 +25,8 @@ interface TransactionMessage {
   readonly transaction: string;
   /** The identity of the sender's journal, if the sender is an acceptor. */
   readonly journal?: number;
+  /** Set if the sender, or a node that it has heard from, may have evicted outcomes from its history. */
+  readonly forgetful?: boolean;
 }
 
 /** A message that may reach a node that does not know the transaction yet. */
@@ -151,4 +153,8 @@ export type PaxosCommitRecord =
       readonly aborted?: string;
       /** The outcome that this node remembers as a participant or an acceptor. */
       readonly outcome?: CommitDecision;
+      /** Set if `outcome` is a commit that this node does not know at first hand. */
+      readonly unproven?: boolean;
+      /** If set, the record only stores that a peer may have evicted outcomes from its history. */
+      readonly forgetful?: boolean;
     };

@@ -92,12 +92,15 @@ export function paxosCommit(
     initialState,
     replay,
     create: (id, state, identity) => new PaxosCommitMachine(id, resolved, state, identity),
-    parseMessage: (value) => withOptional(parseKind(value, MESSAGE_PARSERS), value, { journal: count, asks: bool }),
+    parseMessage: (value) =>
+      withOptional(parseKind(value, MESSAGE_PARSERS), value, { journal: count, asks: bool, forgetful: bool }),
     parseRecord: (value) =>
       withOptional(parseKind(value, RECORD_PARSERS), value, {
         journal: count,
         aborted: transaction,
         outcome: decision,
+        unproven: bool,
+        forgetful: bool,
       }),
     recordsOf,
     outcome: provenOutcome,

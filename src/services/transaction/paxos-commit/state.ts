@@ -2,10 +2,10 @@
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.ts';
 import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.ts';
-import { mayHaveForgotten, outcomeOf, recordOutcome, recordWitnessed } from '../commit/outcomes.ts';
+import { mayHaveForgotten, outcomeOf, recordOutcome, recordWitnessed, type Witnessed } from '../commit/outcomes.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.ts';
 import type { WaitingTransaction } from '../commit/protocol.ts';
-import { emptyHistory, historyEntries, type CommitHistory } from '../commit/commit-history.ts';
+import { emptyHistory, findInHistory, historyEntries, type CommitHistory } from '../commit/commit-history.ts';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.ts';
 
 /** One ballot of a leader: an attempt to learn the chosen votes, or to have votes chosen. */
@@ -56,6 +56,8 @@ export interface Transaction {
   /** The acceptors that have answered from a different journal than `roles` lists. */
   replaced?: readonly NodeId[];
   decision: CommitDecision | null;
+  /** Whether this node has counted the votes of ballot 0, which no late acceptor can repeat. */
+  isFirstBallot?: boolean;
   /** The nodes that have not yet acknowledged the decision that this node announced. */
   owing: NodeId[] | null;
 }
@@ -71,7 +73,9 @@ export interface PaxosCommitState {
   /** The most recent transactions that this node was asked to commit, and that the acceptors aborted. */
   aborted?: CommitHistory<true>;
   /** @internal The most recent outcomes that this node learned as a participant or an acceptor. */
-  witnessed?: CommitHistory<CommitDecision>;
+  witnessed?: CommitHistory<Witnessed>;
+  /** @internal Whether a peer has said that it may have evicted outcomes from its history. */
+  hasForgetfulPeer?: boolean;
   /** The time of each transaction's next timer, by transaction name. */
   readonly timers: Record<string, number>;
   /** The earliest time at which a timer can be due. */
@@ -92,8 +96,8 @@ export interface PaxosCommitState {
 }
 
 /**
- * The placeholder transaction name in messages and records that concern no open transaction. Compatibility: version
- * 0.2.0 would end a real transaction with this name, so it includes a random part.
+ * The placeholder transaction name in messages and records that concern no open transaction. Stored format: it
+ * includes a random part, so that no real transaction has this name.
  */
 export const NO_TRANSACTION = '(journal-9c41e7b05d3a)';
 
@@ -102,7 +106,15 @@ export function identityRecord(journal: number): PaxosCommitRecord {
   return { type: 'forgotten', transaction: NO_TRANSACTION, isCommitted: false, journal };
 }
 
-/** The record that remembers an abort. Compatibility: version 0.3.0 ignores it. */
+/** The record that stores `hasForgetfulPeer`. */
+export const FORGETFUL_RECORD: PaxosCommitRecord = {
+  type: 'forgotten',
+  transaction: NO_TRANSACTION,
+  isCommitted: false,
+  forgetful: true,
+};
+
+/** The record that remembers an abort. Stored format: it is a `forgotten` record. */
 export function abortRecord(aborted: string): PaxosCommitRecord {
   return { type: 'forgotten', transaction: NO_TRANSACTION, isCommitted: false, aborted };
 }
@@ -150,6 +162,7 @@ export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void
   const { transactions, timers } = state;
   const name = record.transaction;
   if (record.type === 'forgotten' && record.journal !== undefined) return void (state.journal = record.journal);
+  if (record.type === 'forgotten' && record.forgetful === true) return void (state.hasForgetfulPeer = true);
   if (record.type === 'forgotten' && record.aborted !== undefined)
     return recordOutcome(state, record.aborted, 'aborted');
   if (record.type === 'forgotten') return forget(state, record);
@@ -175,13 +188,13 @@ export function replay(state: PaxosCommitState, record: PaxosCommitRecord): void
 /** Drops a transaction that has ended everywhere. */
 function forget(
   state: PaxosCommitState,
-  { transaction: name, isCommitted, outcome }: PaxosCommitRecord & { type: 'forgotten' },
+  { transaction: name, isCommitted, outcome, unproven }: PaxosCommitRecord & { type: 'forgotten' },
 ): void {
   if (state.transactions[name] !== undefined) state.openCount--;
   delete state.transactions[name];
   delete state.timers[name];
   if (isCommitted) recordOutcome(state, name, 'committed');
-  else if (outcome !== undefined) recordWitnessed(state, name, outcome);
+  else if (outcome !== undefined) recordWitnessed(state, name, unproven === true ? 'unproven' : outcome);
 }
 
 /** Whether the history of finished transactions has an outcome for this transaction. */
@@ -194,25 +207,43 @@ export function paxosOutcome(state: PaxosCommitState, name: string): CommitDecis
   return outcomeOf(state, name) ?? state.transactions[name]?.decision ?? undefined;
 }
 
+/** Whether this node or a peer may have evicted outcomes, so that a transaction can be decided a second time. */
+export function isForgetful(state: PaxosCommitState): boolean {
+  return state.hasForgetfulPeer === true || mayHaveForgotten(state);
+}
+
+/** Whether an open transaction's commit may be a second decision. A node that has voted would know of a first one. */
+export function isUnprovenCommit(state: PaxosCommitState, { decision, vote, isFirstBallot }: Transaction): boolean {
+  return decision === 'committed' && vote === null && isFirstBallot !== true && isForgetful(state);
+}
+
 /**
  * The outcome to report to a program. An acceptor that was away can take over a transaction that all others have
- * committed and forgotten, and abort it. So an abort proves nothing on a node that may have forgotten the commit.
+ * ended and forgotten, and get the other outcome chosen. So among forgetful nodes an abort proves nothing, and a commit
+ * must be known at first hand.
  */
 export function provenOutcome(state: PaxosCommitState, name: string): CommitDecision | undefined {
   const decision = paxosOutcome(state, name);
-  return decision === 'aborted' && mayHaveForgotten(state) ? undefined : decision;
+  if (decision === undefined) return undefined;
+  if (decision === 'aborted') return isForgetful(state) ? undefined : decision;
+  const isUnproven = hasRememberedDecision(state, name)
+    ? findInHistory(state.witnessed, name) === 'unproven'
+    : isUnprovenCommit(state, state.transactions[name]!);
+  return isUnproven ? undefined : decision;
 }
 
 /** Returns records that rebuild the durable part of the state. */
 export function* recordsOf(state: PaxosCommitState): Generator<PaxosCommitRecord> {
   const { transactions, remembered, aborted, witnessed, journal } = state;
   if (journal !== undefined) yield identityRecord(journal);
+  if (state.hasForgetfulPeer === true) yield FORGETFUL_RECORD;
   for (const [transaction] of historyEntries(remembered)) {
     yield { type: 'forgotten', transaction, isCommitted: true };
   }
   for (const [transaction] of historyEntries(aborted)) yield abortRecord(transaction);
   for (const [transaction, outcome] of historyEntries(witnessed)) {
-    yield { type: 'forgotten', transaction, isCommitted: false, outcome };
+    const fields = outcome === 'unproven' ? ({ outcome: 'committed', unproven: true } as const) : { outcome };
+    yield { type: 'forgotten', transaction, isCommitted: false, ...fields };
   }
   for (const tx of Object.values(transactions)) {
     const { name: transaction, roles, recorded, work, vote, promised, accepted, decision, heuristic } = tx;

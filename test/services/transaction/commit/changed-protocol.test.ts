@@ -29,6 +29,7 @@ it('after a protocol change, a node aborts prepared work that no protocol has re
   const [a] = await Promise.all([...'ab'].map((id) => cluster.open(id)));
   await cluster.within(100, a!.commit('old', ['a', 'b']));
   await cluster.crash(a!);
+  await cluster.crash(await cluster.open('a', { protocol: threePhaseCommit() }));
   cluster.ledgers['a']!.prepare('t');
   await cluster.open('a', { protocol: threePhaseCommit() });
   await cluster.clock.run(10);
@@ -52,11 +53,11 @@ it('a node resumes its prepared transaction even if an earlier protocol used the
   expect(cluster.ledgers['a']!.calls).toEqual(['prepare t', 'commit t']);
 });
 
-it('a node with its own group ignores the records of the default groups', async () => {
+it('a node with its own group does not take the records of the default groups for its own', async () => {
   const cluster = new Cluster();
   const [a, , c] = await Promise.all([...'abc'].map((id) => cluster.open(id)));
   c!.commit('t', ['a', 'b']).catch(() => {});
   await cluster.clock.run(2.5);
   await cluster.crash(a!);
-  await expect(cluster.open('a', { group: 'billing' })).resolves.toBeDefined();
+  await expect(cluster.open('a', { group: 'billing' })).rejects.toMatchObject({ code: 'journal-lost' });
 });

@@ -68,6 +68,11 @@ export class Cluster {
   async crash(node: CommitNode): Promise<void> {
     const { id } = node.status();
     await node.close();
+    await this.disconnect(id);
+  }
+
+  /** Closes the transport of a node. */
+  async disconnect(id: NodeId): Promise<void> {
     await this.#transports.get(id)!.close();
   }
 

@@ -1,5 +1,10 @@
 import { expect, it } from 'vitest';
-import { paxosCommit, twoPhaseCommit, type CommitNode } from '../../../../src/entries/transaction/commit.ts';
+import {
+  paxosCommit,
+  threePhaseCommit,
+  twoPhaseCommit,
+  type CommitNode,
+} from '../../../../src/entries/transaction/commit.ts';
 import { openAll, type Cluster } from './cluster.ts';
 
 const participants = ['a', 'b'];
@@ -14,15 +19,26 @@ async function commitMany(cluster: Cluster, node: CommitNode): Promise<void> {
   }
 }
 
-it('a call with `retry` has an unknown outcome once all nodes have forgotten the commit', async () => {
-  const { cluster, c } = await openAll(twoPhaseCommit());
-  await cluster.within(5000, c.commit('t', participants));
-  await commitMany(cluster, c);
-  await expect(cluster.within(100, c.commit('t', participants, retry))).rejects.toMatchObject(NO_RECORD);
-  expect(cluster.ledgers.a!.calls.filter((call) => call.endsWith(' t'))).toEqual(['prepare t', 'commit t']);
-}, 180_000);
+it.each([twoPhaseCommit(), threePhaseCommit(), paxosCommit({ acceptors: ['a', 'b', 'c'] })])(
+  'a repeated call in $name has an unknown outcome once all nodes have forgotten the commit',
+  async (protocol) => {
+    const { cluster, c, d } = await openAll(protocol);
+    await cluster.within(5000, c.commit('t', participants));
+    await commitMany(cluster, c);
+    await expect(cluster.within(100, c.commit('t', participants, retry))).rejects.toMatchObject(NO_RECORD);
+    for (const node of [c, d])
+      await expect(cluster.within(500, node.commit('t', participants))).rejects.toMatchObject(NO_RECORD);
+    // The yes of one participant proves that a transaction is new.
+    for (const id of participants) {
+      cluster.ledgers[id]!.vote = 'no';
+      expect(await cluster.within(100, c.commit(`refused-by-${id}`, participants))).toBe('aborted');
+      cluster.ledgers[id]!.vote = 'yes';
+    }
+  },
+  180_000,
+);
 
-it('no participant reports an abort that an acceptor of Paxos Commit chose after all had forgotten the commit', async () => {
+it('no node reports an abort that an acceptor of Paxos Commit chose after all had forgotten the commit', async () => {
   const { cluster, a, b, c, d } = await openAll(paxosCommit({ acceptors: ['c', 'd', 'a'] }));
   // The acceptor `c` gets the vote of `a`, but not that of `b`, and is then cut off.
   cluster.network.disconnect('b', 'c');
@@ -33,7 +49,7 @@ it('no participant reports an abort that an acceptor of Paxos Commit chose after
   await commitMany(cluster, a);
   for (const id of 'abd') cluster.network.connect(id, 'c');
   await cluster.clock.run(60_000);
-  expect(await Promise.all([a, b].map((node) => node.outcome('t')))).toEqual(['unknown', 'unknown']);
+  expect(await Promise.all([a, b, c, d].map((node) => node.outcome('t')))).toEqual(Array(4).fill('unknown'));
   for (const node of [a, c, d])
     await expect(cluster.within(100, node.commit('t', participants, retry))).rejects.toMatchObject(NO_RECORD);
 }, 180_000);

@@ -71,26 +71,3 @@ describe.each<AnyCommitProtocol>([twoPhaseCommit(), threePhaseCommit(), paxosCom
     });
   },
 );
-
-it('a call with `retry` waits while a node of 1.0.0 is in doubt, and takes no decision from its report', async () => {
-  const { cluster, c } = await openAll(twoPhaseCommit());
-  const report = { inDoubt: ['t'], stuck: [], waiting: [], settlements: [] };
-  const channel = cluster.network.transport('old').channel(groupChannelName('two-phase-commit', 'operator'));
-  openRequests(channel, { clock: cluster.clock, handler: () => report });
-  const answer = c.commit('t', ['a', 'old'], retry);
-  expect(await cluster.within(1000, answer)).toBe('open');
-  report.inDoubt = [];
-  await expect(cluster.within(1000, answer)).rejects.toMatchObject(NO_RECORD);
-});
-
-it('a call with `retry` does not trust the abort of a participant that has lost its journal', async () => {
-  const { cluster, a, c, d } = await openAll(twoPhaseCommit());
-  void c.commit('t', participants);
-  await cluster.clock.run(2.5);
-  await cluster.crash(a);
-  cluster.wipe('a');
-  await cluster.open('a', { log() {} });
-  await cluster.clock.run(100);
-  expect(callsFor(cluster, 'a')).toEqual(['prepare t', 'abort t']);
-  expect(await cluster.within(100, d.commit('t', participants, retry))).toBe('committed');
-});

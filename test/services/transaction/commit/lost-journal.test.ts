@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { twoPhaseCommit, type DecisionLog } from '../../../../src/entries/transaction/commit.ts';
+import { threePhaseCommit, twoPhaseCommit, type DecisionLog } from '../../../../src/entries/transaction/commit.ts';
 import { Cluster } from './cluster.ts';
 
 const protocol = twoPhaseCommit();
@@ -20,24 +20,33 @@ async function restart(atMs: number, isLost: boolean) {
   await cluster.clock.run(10);
   await cluster.crash(c);
   if (isLost) cluster.wipe('c');
-  for (const id of 'cb') await open(id);
+  await open('c');
+  const reopened = await open('b');
   await cluster.clock.run(2000);
-  return { ends: ['a', 'b'].map((id) => cluster.ledgers[id]!.calls.at(-1)), reports };
+  return { ends: ['a', 'b'].map((id) => cluster.ledgers[id]!.calls.at(-1)), reports, cluster, b: reopened };
 }
 
 describe('a two-phase commit coordinator', () => {
-  it('reports `journal-lost` and aborts an in-doubt transaction after losing its journal', async () => {
+  it('reports `journal-lost` and leaves a transaction in doubt after losing its journal', async () => {
     const { ends, reports } = await restart(2.5, true);
-    expect(ends).toEqual(['commit t', 'abort t']);
-    expect(reports).toMatchObject([{ code: 'journal-lost' }]);
-    expect(String(reports[0])).toContain('tells b to abort t');
+    expect(ends).toEqual(['commit t', 'prepare t']);
+    expect(reports[0]).toMatchObject({ code: 'journal-lost', message: expect.stringContaining('cannot tell b') });
   });
+
+  it.each(['committed', 'aborted'] as const)(
+    'lets a participant finish a lost transaction that is settled as %s',
+    async (decision) => {
+      const { cluster, b } = await restart(2.5, true);
+      await cluster.within(2000, b.settle('t', decision, 'c lost its disk'));
+      expect([b.status().inDoubt, cluster.ledgers.b!.committed.has('t')]).toEqual([[], decision === 'committed']);
+    },
+  );
 
   it.each([
     [1.5, 'abort t'],
     [2.5, 'commit t'],
   ])('reports no error if its journal survives a crash at %i ms: %s', async (atMs, end) => {
-    expect(await restart(atMs, false)).toEqual({ ends: [end, end], reports: [] });
+    expect(await restart(atMs, false)).toMatchObject({ ends: [end, end], reports: [] });
   });
 
   it('reports no lost journal for an attempt started by version 0.2.0', () => {
@@ -136,3 +145,28 @@ it('a participant does not ask other coordinators about an attempt that carries 
   for (let now = 0; now < 60_000; now += 1000) machine.step({ type: 'wake' }, now);
   expect(new Set(machine.take().messages.map(({ to }) => to))).toEqual(new Set('bc'));
 });
+
+it.each([
+  ['two-phase commit', protocol, ['a', 'b']],
+  ['three-phase commit', threePhaseCommit(), ['a', 'b', 'd']],
+])(
+  'in %s, a participant that has committed and lost its journal makes no peer abort',
+  async (_, used, participants) => {
+    const cluster = new Cluster();
+    const open = (id: string) => cluster.open(id, { protocol: used });
+    const [a, b, c, d] = await Promise.all([open('a'), open('b'), open('c'), open('d')]);
+    await cluster.clock.run(100);
+    const call = c.commit('t', participants);
+    await cluster.clock.run(2.5);
+    await cluster.crash(b);
+    expect(await cluster.within(10, call)).toBe('committed');
+    for (const node of [a, c, d]) await cluster.crash(node);
+    cluster.wipe('a');
+    for (const id of 'ab') await open(id);
+    await cluster.clock.run(20_000);
+    expect(cluster.ledgers.b!.calls).toEqual(['prepare t']);
+    for (const id of 'cd') await open(id);
+    await cluster.clock.run(5000);
+    expect(cluster.ledgers.b!.calls).toEqual(['prepare t', 'commit t']);
+  },
+);

@@ -154,6 +154,7 @@ describe('in two-phase commit', () => {
 
   it('a participant that told a peer to abort votes no, even after a restart', () => {
     const participant = machineOf(twoPhaseCommit(), 'a');
+    participant.receive('c', 'prepare');
     expect(participant.receive('b', 'ask')).toContain('b: decision aborted durably');
     participant.restart();
     expect(participant.receive('c', 'prepare')).toEqual(['c: vote no']);
@@ -218,6 +219,7 @@ describe('in two-phase commit', () => {
 
   it('a restarted participant aborts prepared work for a transaction that it already refused', () => {
     const participant = machineOf(twoPhaseCommit(), 'a');
+    participant.receive('c', 'prepare');
     participant.receive('b', 'ask');
     participant.restart();
     expect(participant.command('found')).toEqual(['end aborted']);

@@ -15,7 +15,7 @@ it.each(Object.keys(CONFIGURATIONS) as Configuration[])(
 );
 
 it.each(Object.keys(CONFIGURATIONS) as Configuration[])(
-  'no call with `retry` and no participant guesses an outcome in %s, while nodes forget their transactions',
+  'no call and no node guesses an outcome in %s, while nodes forget their transactions',
   async (configuration) => {
     for (const seed of seedsFor(2, 250)) {
       const { committed, violations } = await new OutcomeSimulation(configuration, seed, true).run();

@@ -59,7 +59,7 @@ export class OutcomeSimulation {
   /** Called when a node acts on a decision, which is the worst time for it to crash. */
   #onDecision: (id: NodeId) => void = () => {};
 
-  /** @param forgets - whether nodes evict their histories of commits, and all calls but the first set `retry` */
+  /** @param forgets - whether nodes evict their histories of commits, and half of the repeated calls set `retry` */
   constructor(configuration: Configuration, seed: number, forgets = false) {
     this.#forgets = forgets;
     this.#configuration = configuration;
@@ -111,8 +111,7 @@ export class OutcomeSimulation {
   }
 
   async #lookUp(id: NodeId, name: string): Promise<void> {
-    const { works, answers } = this.#transactions.get(name)!;
-    if (this.#forgets && !works.has(id)) return; // a mere acceptor can abort a forgotten commit
+    const { answers } = this.#transactions.get(name)!;
     const outcome = await this.#running.get(id)?.node.outcome(name).catch(expectRefusal);
     if (outcome !== undefined && outcome !== 'unknown') answers.push(outcome);
   }
@@ -121,7 +120,7 @@ export class OutcomeSimulation {
     const { works, answers } = this.#transactions.get(name)!;
     const node = this.#running.get(this.#anyNode())?.node;
     const answer = await node
-      ?.commit(name, [...works.keys()], { retry: this.#forgets && !isFirst })
+      ?.commit(name, [...works.keys()], { retry: this.#forgets && !isFirst && this.#random() < 0.5 })
       .catch(expectRefusal);
     if (answer !== undefined) answers.push(answer);
     return answer;

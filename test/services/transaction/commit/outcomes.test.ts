@@ -86,14 +86,6 @@ it("a node remembers a limited number of other nodes' outcomes, which never evic
   ]);
 });
 
-it('a retry on a coordinator of 0.4.0, which ignores the outcome in a vote, learns of the commit', async () => {
-  const protocol = twoPhaseCommit();
-  const { cluster } = await afterCommit(protocol);
-  const parseMessage = (value: unknown) => protocol.parseMessage({ ...(value as object), outcome: undefined });
-  const old = await cluster.open('old', { protocol: { ...protocol, parseMessage } });
-  expect(await cluster.within(100, old.commit('t', participants))).toBe('committed');
-});
-
 it('a no vote aborts without waiting for a slow participant, even if the voter was read-only in an earlier transaction', async () => {
   const { cluster, c } = await afterCommit(twoPhaseCommit());
   cluster.ledgers.a!.vote = 'read-only';

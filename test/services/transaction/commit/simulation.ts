@@ -6,7 +6,7 @@ import type {
   CommitDecision,
   CommitOutput,
 } from '../../../../src/entries/transaction/commit.ts';
-import type { JournalLost } from '../../../../src/services/transaction/commit/protocol.ts';
+import type { MissingRecords } from '../../../../src/services/transaction/commit/protocol.ts';
 import type { RunResult, SeededRun } from '../../../support/commands/simulations.ts';
 
 type Host = SimulatedHost<CommitCommand, unknown, unknown, null, unknown>;
@@ -94,7 +94,7 @@ class Resources {
     return prepared;
   }
 
-  handleOutput(host: Host, output: CommitOutput | JournalLost): void {
+  handleOutput(host: Host, output: CommitOutput | MissingRecords): void {
     if (output.type === 'decisionLost') throw new InvariantViolation(`${host.id} reports a journal that is not lost`);
     if (output.type === 'decided') return void this.#answers.set(output.transaction, output.decision);
     if (output.type !== 'prepare' && output.type !== 'end') return;

@@ -79,9 +79,9 @@ describe('two-phase commit', () => {
     expect([...cluster.ledgers.b!.committed]).toEqual(['t']);
   });
 
-  it('a participant that has not voted aborts, which unblocks a peer that is in doubt', async () => {
+  it('a participant that is still preparing aborts, which unblocks a peer that is in doubt', async () => {
     const { cluster, a, c } = await open();
-    cluster.network.disconnect('b', 'c');
+    cluster.ledgers.b!.prepare = () => new Promise(() => {}) as never;
     const call = c.commit('t', ['a', 'b']);
     call.catch(() => {});
     await cluster.clock.run(5);

@@ -56,3 +56,22 @@ it('a late abort does not replace a commit that the leader is still announcing',
   machine.step({ type: 'command', command }, 0);
   expect(machine.take().outputs).toMatchObject([{ output: { type: 'decided', decision: 'committed' } }]);
 });
+
+it.each([
+  ['aborted', 'journal'],
+  ['committed', 'journal'],
+  ['committed', 'checkpoint'],
+] as const)('an acceptor among forgetful nodes does not report %s, after a restart from the %s', (decision, source) => {
+  const machine = protocol.create('y', protocol.initialState('y'));
+  for (const fields of [
+    { type: 'begin', roles, ballot: { round: 1, proposer: 'x' } },
+    { type: 'forget', decision },
+  ]) {
+    const message = protocol.parseMessage({ transaction: 't', forgetful: true, ...fields })!;
+    machine.step({ type: 'message', from: 'x', message }, 0);
+  }
+  const state = protocol.initialState('y');
+  for (const record of source === 'journal' ? machine.take().writes : protocol.recordsOf(machine.state()))
+    protocol.replay(state, protocol.parseRecord(record)!);
+  expect(protocol.outcome!(state, 't')).toBeUndefined();
+});

@@ -133,18 +133,39 @@ it('a checkpoint keeps the identity of the journal', () => {
 });
 
 it.each([paxos, twoPhaseCommit(), threePhaseCommit()])(
-  'a participant of $name warns of prepared work only if its journal is empty',
+  'a participant of $name refuses to open with prepared work and an empty journal, however often it tries',
   async (protocol) => {
-    const { cluster, nodes, crash } = await start(protocol);
-    const warnings: string[] = [];
-    const options = { protocol, log: (_: string, message: string) => void warnings.push(message) };
+    const { cluster, nodes, crash, open } = await start(protocol);
     nodes.l!.commit('t', ['a', 'p']).catch(() => {});
     await cluster.clock.run(1.5);
     await crash('p');
-    await cluster.crash(await cluster.open('p', options));
-    expect(warnings).toEqual([]);
     cluster.wipe('p');
-    await cluster.open('p', options);
-    expect(warnings).toEqual([expect.stringContaining('the journal of p is empty')]);
+    for (let i = 0; i < 2; i++) {
+      await expect(open('p')).rejects.toMatchObject({ code: 'journal-lost', outcome: 'failed' });
+      await cluster.disconnect('p');
+    }
+    expect(cluster.ledgers.p!.calls).toEqual(['prepare t']);
   },
 );
+
+it.each([paxos, twoPhaseCommit(), threePhaseCommit()])(
+  'a participant of $name that crashes before its very first vote opens, and aborts the prepared work',
+  async (protocol) => {
+    const { cluster, crash, open } = await start(protocol);
+    await crash('p');
+    cluster.ledgers.p!.prepare('t');
+    await open('p');
+    await cluster.clock.run(100);
+    expect(cluster.ledgers.p!.calls).toEqual(['prepare t', 'abort t']);
+  },
+);
+
+it('a transaction whose votes are all lost stays in doubt until an operator settles it', async () => {
+  const { cluster, nodes, open, loseJournal } = await commitAndCrash();
+  for (const id of 'ab') await loseJournal(id);
+  await open('p');
+  await cluster.clock.run(30_000);
+  expect(nodes.p!.status().inDoubt).toEqual(['t']);
+  await cluster.within(60_000, nodes.p!.settle('t', 'committed', 'a and b lost their disks'));
+  expect([nodes.p!.status().inDoubt, cluster.ledgers.p!.calls.includes('abort t')]).toEqual([[], false]);
+});

@@ -9,7 +9,11 @@ import {
   type SimulatedHost,
 } from '../../../../src/entries/testing.ts';
 import type { CommitDecision, Vote } from '../../../../src/services/transaction/commit/participant.ts';
-import type { CommitCommand, CommitOutput, JournalLost } from '../../../../src/services/transaction/commit/protocol.ts';
+import type {
+  CommitCommand,
+  CommitOutput,
+  MissingRecords,
+} from '../../../../src/services/transaction/commit/protocol.ts';
 import type { PaxosCommitMachine } from '../../../../src/services/transaction/paxos-commit/machine.ts';
 import type {
   PaxosCommitMessage,
@@ -167,7 +171,7 @@ class Transactions implements PaxosCommitScenario {
     return { type: 'commit', transaction, attempt: 0, participants };
   }
 
-  deliver(host: Host, output: CommitOutput | JournalLost): void {
+  deliver(host: Host, output: CommitOutput | MissingRecords): void {
     if (output.type === 'journalLost' && output.acceptor !== this.#forgetful)
       throw new InvariantViolation(`${host.id} reports the journal of ${output.acceptor}, which is not lost`);
     if (output.type === 'decided') this.#decide(output.transaction, output.decision);

@@ -32,12 +32,12 @@ export class ThreePhaseCoordinator extends Role<
    * Handles a participant's vote. No participant pre-commits before all have voted yes, so that an abort needs no
    * quorum until then.
    */
-  onVote(from: NodeId, { transaction, attempt, vote, outcome }: ThreePhaseMessage & { type: 'vote' }): void {
+  onVote(from: NodeId, { transaction, attempt, vote, outcome, forgetful }: ThreePhaseMessage & { type: 'vote' }): void {
     const entry = this.state.coordinated[transaction];
     if (entry?.attempt !== attempt || entry.phase !== 'voting') return;
     // `pending` means that another attempt may still commit, so do not abort yet. The next retry round asks again.
     if (outcome === 'pending' && entry.reached.length === 0) return;
-    if (vote === 'no') return this.#decide(transaction, 'aborted');
+    if (vote === 'no') return this.#onRefusal(transaction, forgetful);
     if (!entry.reached.includes(from)) entry.reached = [...entry.reached, from];
     if (entry.reached.length < entry.participants.length) return;
     entry.phase = 'pre-committing';
@@ -52,13 +52,13 @@ export class ThreePhaseCoordinator extends Role<
    */
   onPhaseReport(
     from: NodeId,
-    { transaction, attempt, standing: reportedPhase }: ThreePhaseMessage & { type: 'standing' },
+    { transaction, attempt, standing: reportedPhase, forgetful }: ThreePhaseMessage & { type: 'standing' },
   ): void {
     const entry = this.state.coordinated[transaction];
     if (entry === undefined) return;
     if (reportedPhase === 'committed') return this.#decide(transaction, reportedPhase);
     if (entry.attempt !== attempt) return;
-    if (entry.phase === 'voting' && reportedPhase === 'aborted') return this.#decide(transaction, reportedPhase);
+    if (entry.phase === 'voting' && reportedPhase === 'aborted') return this.#onRefusal(transaction, forgetful);
     if (entry.phase !== 'pre-committing' || reportedPhase !== 'pre-committed') return;
     if (!entry.reached.includes(from)) entry.reached = [...entry.reached, from];
     const { commit } = this.options.quorums(entry.participants.length);
@@ -80,6 +80,14 @@ export class ThreePhaseCoordinator extends Role<
       else if (entry.phase === 'voting') this.#end(transaction, 'aborted');
       else delete this.state.coordinated[transaction]; // the participants decide; the caller gets no answer
     }
+  }
+
+  /** A yes proves that the transaction has not committed before. A refusal proves it unless its sender is forgetful. */
+  #onRefusal(transaction: string, isForgetful = false): void {
+    if (!isForgetful || this.state.coordinated[transaction]!.reached.length > 0)
+      return this.#decide(transaction, 'aborted');
+    this.#end(transaction, 'aborted');
+    this.effects.outputImmediately({ type: 'unproven', transaction });
   }
 
   #sendRequests(transaction: string): void {

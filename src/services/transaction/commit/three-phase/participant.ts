@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.ts';
 import { Role } from '../looping-machine.ts';
+import { mayHaveForgotten } from '../outcomes.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.ts';
 import type { Attempt } from '../two-phase/messages.ts';
 import type { ResolvedThreePhaseOptions } from './options.ts';
@@ -32,20 +33,19 @@ export class ThreePhaseParticipant extends Role<
   /** Handles a vote request. Sends no reply while an earlier attempt may still commit. */
   onPrepare(from: NodeId, { transaction, attempt, participants }: ThreePhaseMessage & { type: 'prepare' }): void {
     const entry = this.state.joined[transaction];
-    const vote = (answer: 'yes' | 'no'): void =>
-      this.effects.send(from, { type: 'vote', transaction, attempt, vote: answer });
     if (wasCommitted(this.state, transaction)) {
       this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'committed' });
     } else if (entry === undefined) {
-      if (Object.keys(this.state.joined).length >= this.options.maxTransactions) return vote('no');
+      if (Object.keys(this.state.joined).length >= this.options.maxTransactions)
+        return this.#vote(from, { transaction, attempt }, 'no');
       this.state.joined[transaction] = participantEntry({ attempt, participants }, 'preparing', from);
       this.effects.outputImmediately({ type: 'prepare', transaction });
     } else if (isDecided(entry.phase)) {
-      this.effects.send(from, { type: 'standing', transaction, attempt, standing: entry.phase });
+      this.effects.send(from, { type: 'standing', transaction, attempt, standing: entry.phase, ...this.#forgetful });
     } else if (entry.attempt !== attempt) {
       if (entry.phase === 'preparing')
         this.effects.send(from, { type: 'vote', transaction, attempt, vote: 'no', outcome: 'pending' });
-    } else if (entry.phase === 'prepared') vote('yes');
+    } else if (entry.phase === 'prepared') this.#vote(from, { transaction, attempt }, 'yes');
   }
 
   /** Handles the local resource's vote. A `read-only` vote counts as `yes`, so the node takes part to the end. */
@@ -60,7 +60,7 @@ export class ThreePhaseParticipant extends Role<
       delete this.state.joined[transaction];
       this.effects.outputImmediately({ type: 'end', transaction, decision: 'aborted' });
     }
-    this.effects.send(coordinator, { type: 'vote', transaction, attempt, vote: vote === 'no' ? 'no' : 'yes' });
+    this.#vote(coordinator, { transaction, attempt }, vote === 'no' ? 'no' : 'yes');
   }
 
   /** Handles a pre-commit or pre-abort request from a node that is gathering a quorum. */
@@ -83,7 +83,7 @@ export class ThreePhaseParticipant extends Role<
 
   /** Handles a poll from a participant that is in doubt, or is checking whether it can forget the transaction. */
   onPoll(from: NodeId, message: ThreePhaseMessage & { type: 'poll' }): void {
-    const { transaction, attempt, participants, standing: reportedPhase } = message;
+    const { transaction, attempt, participants, standing: reportedPhase, unproven } = message;
     let entry = this.state.joined[transaction];
     if (entry === undefined && wasCommitted(this.state, transaction)) {
       return this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'committed' });
@@ -93,7 +93,7 @@ export class ThreePhaseParticipant extends Role<
       return this.effects.send(from, { type: 'standing', transaction, attempt, standing: 'aborted' });
     }
     if (isDecided(reportedPhase)) this.onDecision({ transaction, attempt, decision: reportedPhase });
-    else if (entry === undefined || entry.phase === 'preparing') {
+    else if (entry === undefined ? unproven !== true : entry.phase === 'preparing') {
       entry ??= this.state.joined[transaction] = participantEntry({ attempt, participants }, 'preparing');
       this.#enterPhase(transaction, entry, 'aborted'); // this node has not voted, so no participant can have committed
     }
@@ -197,6 +197,24 @@ export class ThreePhaseParticipant extends Role<
     return others.length + Number(entry.phase === phase);
   }
 
+  #vote(coordinator: NodeId, attempt: Attempt, vote: 'yes' | 'no'): void {
+    this.effects.send(coordinator, { type: 'vote', ...attempt, vote, ...(vote === 'no' && this.#forgetful) });
+  }
+
+  get #forgetful(): { readonly forgetful?: true } {
+    return mayHaveForgotten(this.state) ? { forgetful: true } : {};
+  }
+
+  /**
+   * Whether some participant may have pre-committed. Then all have voted yes, and a participant without a record has
+   * lost its journal.
+   */
+  #mayHavePreCommitted(entry: ThreePhaseParticipantEntry): boolean {
+    return (
+      this.#count(entry, 'pre-committed') > 0 || this.#others(entry).some((id) => entry.standings[id] === undefined)
+    );
+  }
+
   #others({ participants }: ThreePhaseParticipantEntry): NodeId[] {
     return participants.filter((id) => id !== this.state.id);
   }
@@ -204,8 +222,9 @@ export class ThreePhaseParticipant extends Role<
   #pollOthers(transaction: string, entry: ThreePhaseParticipantEntry): void {
     const { attempt, participants, phase } = entry;
     if (phase === 'preparing' || this.state.joined[transaction] !== entry) return;
+    const proof = !isDecided(phase) && this.#mayHavePreCommitted(entry) && { unproven: true };
     for (const id of this.#others(entry)) {
-      this.effects.send(id, { type: 'poll', transaction, attempt, participants, standing: phase });
+      this.effects.send(id, { type: 'poll', transaction, attempt, participants, standing: phase, ...proof });
     }
   }
 

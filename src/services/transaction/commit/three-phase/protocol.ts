@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../../../base/core/options.ts';
-import { count, parseKind, type ParsersByType } from '../../../../replication/consensus/fields.ts';
+import { bool, count, parseKind, type ParsersByType } from '../../../../replication/consensus/fields.ts';
 import { LoopingMachine, resolveRoundOptions } from '../looping-machine.ts';
 import { decision, oneOf, participants, transaction, withOptional, type WithoutOptionalFields } from '../names.ts';
 import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.ts';
@@ -72,7 +72,8 @@ function createProtocol(options: ResolvedThreePhaseOptions): ThreePhaseCommit {
     initialState: initialThreePhaseState,
     replay: replayThreePhase,
     create: (_, state) => new ThreePhaseMachine(options, state),
-    parseMessage: (value) => withOptional(parseKind(value, MESSAGES), value, { outcome }),
+    parseMessage: (value) =>
+      withOptional(parseKind(value, MESSAGES), value, { outcome, forgetful: bool, unproven: bool }),
     parseRecord: (value) => parseKind(value, RECORDS),
     recordsOf: recordsOfThreePhase,
     outcome: threePhaseOutcome,

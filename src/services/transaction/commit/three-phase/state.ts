@@ -28,13 +28,21 @@ export type ThreePhaseMessage =
       readonly vote: 'yes' | 'no';
       /** Set if a `no` refuses only this attempt, because another attempt may still commit. */
       readonly outcome?: 'pending';
+      /** Set if the sender of a `no` may have committed the transaction and evicted it from its history. */
+      readonly forgetful?: boolean;
     })
   /** Asks the receiver to move toward this decision. */
   | (Attempt & { readonly type: 'pre'; readonly decision: CommitDecision })
   | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
   /** Asks for the receiver's state, and reports the sender's. */
-  | (Attempt & { readonly type: 'poll'; readonly participants: readonly NodeId[]; readonly standing: ReportedPhase })
-  | (Attempt & { readonly type: 'standing'; readonly standing: ReportedPhase });
+  | (Attempt & {
+      readonly type: 'poll';
+      readonly participants: readonly NodeId[];
+      readonly standing: ReportedPhase;
+      /** Set while the sender cannot rule out a commit, so that a receiver without a record must not abort. */
+      readonly unproven?: boolean;
+    })
+  | (Attempt & { readonly type: 'standing'; readonly standing: ReportedPhase; readonly forgetful?: boolean });
 
 /** A journal record of a participant in three-phase commit. */
 export type ThreePhaseRecord =

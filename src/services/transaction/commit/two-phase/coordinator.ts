@@ -62,7 +62,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     const entry = this.state.coordinated[transaction];
     if (entry?.phase === 'voting' || entry?.phase === 'recording') return;
     if (twoPhaseOutcome(this.state, transaction) === 'committed') {
-      return this.#answerCaller(transaction, 'committed');
+      return this.#answerCommitted(transaction);
     }
     const { maxTransactions: limit } = this.options;
     if (this.#openCount >= limit) return this.effects.output({ type: 'refused', transaction, limit });
@@ -80,7 +80,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   }
 
   /** Handles a participant's vote. */
-  onVote(from: NodeId, { transaction, attempt, vote, outcome }: TwoPhaseMessage & { type: 'vote' }): void {
+  onVote(from: NodeId, { transaction, attempt, vote, outcome, forgetful }: TwoPhaseMessage & { type: 'vote' }): void {
     const entry = this.#find({ transaction, attempt });
     if (entry?.phase !== 'voting') {
       if (vote === 'yes') this.onInquiry(from, { transaction, attempt });
@@ -94,9 +94,10 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     if (vote === 'no') entry.isRefused = true;
     if (vote === 'yes') entry.prepared = [...entry.prepared, from];
     // Before reporting an abort, wait for proof that no other attempt can commit, or until all votes have arrived.
-    const isConclusive =
-      (vote === 'no' && outcome === undefined) || entry.prepared.length > 0 || entry.waiting.length === 0;
-    if (entry.isRefused && isConclusive) {
+    const isProven = (vote === 'no' && outcome === undefined) || entry.prepared.length > 0;
+    if (isProven) delete entry.isUnproven;
+    else if (forgetful === true) entry.isUnproven = true;
+    if (entry.isRefused && (isProven || entry.waiting.length === 0)) {
       delete entry.isInconclusive;
       return this.#abort(transaction, entry);
     }
@@ -114,7 +115,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       finishCommit(this.state, { transaction, attempt });
     }
     // A remote participant has already made the commit durable, so only a local commit waits for the disk.
-    if (from === this.state.id) this.#answerCaller(transaction, 'committed');
+    if (from === this.state.id) this.#answerCommitted(transaction);
     else this.effects.outputImmediately({ type: 'decided', transaction, decision: 'committed' });
     this.effects.sendImmediately(from, { type: 'settled', transactions: [transaction] });
   }
@@ -149,22 +150,24 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       this.#openCount++;
     }
     for (const id of participants) this.#sendDecision(id, { transaction, attempt }, decision);
-    if (decision === 'committed' || !entry?.isInconclusive) this.#answerCaller(transaction, decision);
+    if (decision === 'committed') this.#answerCommitted(transaction);
+    else this.#answerAborted(transaction, entry);
   }
 
   /** Answers an in-doubt participant's request for the decision. */
   onInquiry(from: NodeId, { transaction, attempt }: Attempt): void {
     const entry = this.#find({ transaction, attempt });
     if (entry?.phase === 'voting' || entry?.phase === 'recording') return;
+    const isCommitted = entry !== undefined || committedAttempt(this.state, transaction) === attempt;
+    if (!isCommitted && isOfAnotherJournal(attempt, this.state.journal)) {
+      this.effects.outputImmediately({ type: 'decisionLost', transaction, participant: from });
+      return this.effects.sendImmediately(from, { type: 'settled', transactions: [transaction] });
+    }
     if (entry === undefined && this.options.decisions !== null) {
       return this.#recordInDecisionLog({ transaction, attempt }, 'aborted', [from]);
     }
-    const isCommitted = entry !== undefined || committedAttempt(this.state, transaction) === attempt;
     if (!isCommitted && mayBeInLog(this.state, attempt)) {
       return this.effects.outputImmediately({ type: 'logMissing', transaction, participant: from });
-    }
-    if (!isCommitted && isOfAnotherJournal(attempt, this.state.journal)) {
-      this.effects.outputImmediately({ type: 'decisionLost', transaction, participant: from });
     }
     this.#sendDecision(from, { transaction, attempt }, isCommitted ? 'committed' : 'aborted');
   }
@@ -223,7 +226,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       this.state.coordinated[transaction] = committingEntry(attempt, prepared);
       for (const id of prepared) this.#sendDecision(id, { transaction, attempt }, 'committed');
     }
-    this.#answerCaller(transaction, 'committed');
+    this.#answerCommitted(transaction);
   }
 
   /**
@@ -248,7 +251,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     this.#remove(transaction);
     recordWitnessed(this.state, transaction, 'committed');
     for (const id of prepared) this.#sendDecision(id, { transaction, attempt }, 'aborted');
-    this.#answerCaller(transaction, 'committed');
+    this.#answerCommitted(transaction);
   }
 
   /** Aborts a transaction and notifies its participants. Those that voted `no` or `read-only` need no notification. */
@@ -260,7 +263,7 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     }
     this.#remove(transaction);
     for (const id of [...prepared, ...waiting]) this.#sendDecision(id, { transaction, attempt }, 'aborted');
-    if (!entry.isInconclusive) this.#answerCaller(transaction, 'aborted');
+    this.#answerAborted(transaction, entry);
   }
 
   #recordInDecisionLog(attempt: Attempt, decision: CommitDecision, participants: readonly NodeId[]): void {
@@ -274,9 +277,13 @@ export class TwoPhaseCoordinator extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     else this.effects.sendImmediately(to, message);
   }
 
-  #answerCaller(transaction: string, decision: CommitDecision): void {
-    const answer = { type: 'decided', transaction, decision } as const;
-    if (decision === 'committed') this.effects.output(answer);
-    else this.effects.outputImmediately(answer);
+  #answerCommitted(transaction: string): void {
+    this.effects.output({ type: 'decided', transaction, decision: 'committed' });
+  }
+
+  #answerAborted(transaction: string, entry: TwoPhaseCoordinatorEntry | undefined): void {
+    if (entry?.isInconclusive) return;
+    if (entry?.isUnproven) this.effects.outputImmediately({ type: 'unproven', transaction });
+    else this.effects.outputImmediately({ type: 'decided', transaction, decision: 'aborted' });
   }
 }

@@ -19,9 +19,11 @@ export type TwoPhaseMessage =
       readonly vote: Vote;
       /**
        * Set if only this attempt is declined. `committed`: another attempt has committed. `pending`: another attempt may
-       * still commit. `unknown`: the sender may have voted read-only in another attempt.
+       * still commit. `unknown`: the sender may have voted read-only in another attempt, or is `forgetful`.
        */
       readonly outcome?: 'committed' | 'pending' | 'unknown';
+      /** Set if the sender may have committed the transaction and evicted it from its history. */
+      readonly forgetful?: boolean;
     })
   | (Attempt & { readonly type: 'decision'; readonly decision: CommitDecision })
   /** The only participant has committed. */
@@ -36,7 +38,7 @@ export type TwoPhaseMessage =
   | (Attempt & { readonly type: 'ask'; readonly coordinator: NodeId })
   /** A participant asks the coordinator which transactions have ended everywhere, so that it can forget them. */
   | { readonly type: 'settle'; readonly transactions: readonly string[] }
-  /** The coordinator confirms that these transactions have ended on all participants. */
+  /** The coordinator confirms that these transactions have ended on all participants, or that it has lost their decisions. */
   | { readonly type: 'settled'; readonly transactions: readonly string[] };
 
 /** A journal record of a node in two-phase commit. */

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.ts';
 import { Role } from '../looping-machine.ts';
-import { outcomeOf, recordWitnessed } from '../outcomes.ts';
+import { mayHaveForgotten, outcomeOf, recordWitnessed } from '../outcomes.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.ts';
 import { hasJournalId } from './identity.ts';
 import type { Attempt, TwoPhaseMessage, TwoPhaseRecord } from './messages.ts';
@@ -101,18 +101,24 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     if (heuristic !== null || isAwaited) this.#acknowledge(transaction, entry, heuristic);
   }
 
-  /** Answers an in-doubt participant's request for the decision (cooperative termination). */
+  /** Ends a transaction whose decision is lost as the operator has chosen. */
+  onOperatorDecision(transaction: string, decision: CommitDecision): void {
+    const entry = this.state.joined[transaction];
+    if (entry?.phase !== 'prepared') return;
+    this.onDecision(entry.coordinator, { type: 'decision', transaction, attempt: entry.attempt, decision });
+  }
+
+  /**
+   * Answers an in-doubt participant's request for the decision (cooperative termination). A node without a record stays
+   * silent: it may have committed, and then lost its journal.
+   */
   onInquiry(from: NodeId, { transaction, attempt, coordinator }: TwoPhaseMessage & { type: 'ask' }): void {
     const entry = this.state.joined[transaction];
-    if (entry !== undefined && entry.attempt !== attempt) return;
-    const phase = entry?.phase ?? 'preparing';
-    if (phase === 'prepared') return;
+    if (entry?.attempt !== attempt || entry.phase === 'prepared') return;
+    const { phase } = entry;
     if (phase === 'preparing') {
-      if (mayBeInLog(this.state, attempt) || this.#hasFinished(transaction)) return;
-      if (!this.#mayRefuse || (entry === undefined && this.#isFull)) return;
-      const refused = participantEntry({ attempt, coordinator }, 'refused');
-      if (entry === undefined) this.#join(transaction, refused);
-      else this.state.joined[transaction] = refused;
+      if (mayBeInLog(this.state, attempt) || !this.#mayRefuse) return;
+      const refused = (this.state.joined[transaction] = participantEntry({ attempt, coordinator }, 'refused'));
       this.effects.write({ type: 'refused', transaction, attempt, coordinator });
       this.#end(transaction, refused, 'aborted');
     }
@@ -167,8 +173,16 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
     }
   }
 
-  /** Forgets the transactions that their coordinator reports as finished on all participants. */
+  /**
+   * Forgets the transactions that their coordinator reports as finished on all participants. If one is still in doubt
+   * here, the coordinator has lost its decision.
+   */
   onSettled(from: NodeId, transactions: readonly string[]): void {
+    for (const transaction of transactions) {
+      const entry = this.state.joined[transaction];
+      if (entry?.phase === 'prepared' && entry.coordinator === from)
+        this.effects.outputImmediately({ type: 'undecidable', transaction });
+    }
     const finished = transactions.filter((transaction) => {
       const entry = this.state.joined[transaction];
       const isRetained = entry?.phase === 'committed' || entry?.phase === 'refused';
@@ -203,9 +217,9 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   /** Refuses an attempt, and tells its coordinator whether another attempt may still commit the transaction. */
   #declineAttempt(coordinator: NodeId, refused: Attempt): void {
     const outcome = this.#outcomeOfOtherAttempts(coordinator, refused);
-    // Compatibility: version 0.4.0 ignores `outcome`, and would answer `aborted` after a `no`.
-    const vote = outcome === 'committed' ? 'read-only' : 'no';
-    this.effects.send(coordinator, { type: 'vote', ...refused, vote, ...(outcome && { outcome }) });
+    const forgetful = outcome === 'unknown' && mayHaveForgotten(this.state);
+    const proof = { ...(outcome && { outcome }), ...(forgetful && { forgetful }) };
+    this.effects.send(coordinator, { type: 'vote', ...refused, vote: 'no', ...proof });
   }
 
   /** Returns `undefined` if no other attempt can commit once `coordinator` has aborted this one. */
@@ -224,7 +238,7 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
       // not stop another attempt from committing.
       return hasSameDecider && other.phase === 'prepared' ? undefined : 'pending';
     }
-    return state.votesReadOnly ? 'unknown' : undefined;
+    return state.votesReadOnly || mayHaveForgotten(state) ? 'unknown' : undefined;
   }
 
   #join(transaction: string, entry: TwoPhaseParticipantEntry): void {
@@ -279,7 +293,6 @@ export class TwoPhaseParticipant extends Role<TwoPhaseState, ResolvedTwoPhaseOpt
   ): void {
     const { maxRounds } = this.options;
     // If the attempt number embeds a journal id, only the coordinator that owns that journal knows the decision.
-    // Compatibility: do not ask other coordinators: on version 0.3.0 they would abort the transaction.
     const coordinators = hasJournalId(attempt) ? [] : this.options.coordinators;
     const others = rounds < maxRounds ? [] : [...participants, ...coordinators];
     const inquiry = { type: 'ask', transaction, attempt, coordinator } as const;

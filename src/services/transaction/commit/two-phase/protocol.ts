@@ -83,7 +83,7 @@ export function twoPhaseCommit(options: TwoPhaseOptions = {}): TwoPhaseCommit {
     initialState: initialTwoPhaseState,
     replay: replayTwoPhase,
     create: (_, state, identity) => new TwoPhaseMachine(resolved, state, identity),
-    parseMessage: (value) => withOptional(parseKind(value, MESSAGE_PARSERS), value, { outcome }),
+    parseMessage: (value) => withOptional(parseKind(value, MESSAGE_PARSERS), value, { outcome, forgetful: bool }),
     parseRecord: (value) =>
       withOptional(parseKind(value, RECORD_PARSERS), value, { journal: count, usedLog: bool, outcome: decision }),
     recordsOf: recordsOfTwoPhase,

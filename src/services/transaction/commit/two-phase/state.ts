@@ -20,6 +20,8 @@ export interface TwoPhaseCoordinatorEntry {
   isRefused?: boolean;
   /** Whether this attempt timed out without ruling out that another attempt commits. */
   isInconclusive?: boolean;
+  /** Whether a participant that refused may have forgotten a commit, and no other vote rules that out. */
+  isUnproven?: boolean;
   /** Retry rounds since the phase began. Capped at 1 after the commit decision. */
   rounds: number;
 }
