@@ -4,7 +4,7 @@ import type { Database } from '../../io/sql/database.ts';
 import { driverUrl, readStoreUrl } from '../../services/app/node/url.ts';
 import type { ConnectStoreOptions } from '../../services/coordination/node/member.ts';
 import { usageError, type parseOptions } from './shell.ts';
-import { readAppUrl, STORE_OPTIONS, resolveStoreChoice, warnOfIgnoredUrl, type StoreChoice } from './store/choice.ts';
+import { readAppUrl, STORE_OPTIONS, resolveStoreChoice, refuseSecondUrl, type StoreChoice } from './store/choice.ts';
 import { resolveConnection, definedOnly } from './store/connect.ts';
 import { COMMAND_TIMEOUT, openDatabase, requireTable, findSchemaWithTable } from './transactions/load.ts';
 
@@ -36,7 +36,7 @@ export function resolveEngineLocation(values: Values, environment: NodeJS.Proces
   }
   if (values.cluster !== undefined) throw usageError('--cluster works only with --member');
   if (values.group !== undefined) throw usageError('--group works only with --member');
-  if (values.database === undefined) warnOfIgnoredUrl(first, environment);
+  if (values.database === undefined) refuseSecondUrl(first, environment);
   return { database: values.database ?? environment['QUORATE_DATABASE']!, prefix: values.prefix };
 }
 

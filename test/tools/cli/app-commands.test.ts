@@ -55,17 +55,12 @@ it.each([
   expect(await runAt(url, line)).toMatchObject({ code: 2, error: expect.stringContaining(reason) });
 });
 
-it('flags override QUORATE_URL silently, while variables like QUORATE_STORE do so with a warning', () => {
-  const warning = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  onTestFinished(() => warning.mockRestore());
+it('flags override QUORATE_URL, while a variable like QUORATE_STORE beside it is refused', () => {
   const app = { QUORATE_URL: 'memory:' };
   for (const values of [{ store: 'x' }, { database: 'x' }, { member: ['a=x'] }])
     expect(resolveEngineLocation(values, app)).not.toHaveProperty('app');
   expect(parseTransactionCommand(['transactions', '--database', 'x'], app)).not.toHaveProperty('at.app');
-  expect(warning).not.toHaveBeenCalled();
-  for (const name of ['QUORATE_STORE', 'QUORATE_DATABASE', 'QUORATE_MEMBERS']) {
-    expect(resolveEngineLocation({}, { ...app, [name]: 'a=x' })).not.toHaveProperty('app');
-    expect(String(warning.mock.lastCall?.[0])).toContain(name);
-  }
-  expect(parseTransactionCommand(['transactions'], { ...app, QUORATE_DATABASE: 'x' })).not.toHaveProperty('at.app');
+  for (const name of ['QUORATE_STORE', 'QUORATE_DATABASE', 'QUORATE_MEMBERS'])
+    expect(() => resolveEngineLocation({}, { ...app, [name]: 'a=x' })).toThrow(`both QUORATE_URL and ${name}`);
+  expect(() => parseTransactionCommand(['transactions'], { ...app, QUORATE_DATABASE: 'x' })).toThrow('unset one');
 });

@@ -1,8 +1,8 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/entries/core.ts';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
+import { openRequests } from '../../../src/io/requests/request.ts';
 import { LeaderRoute } from '../../../src/replication/sessions/leader-route.ts';
-import { openStateRequests } from '../../../src/replication/state/service.ts';
+import { GROUPS_CHANNEL } from '../../../src/replication/state/cluster/groups.ts';
 import { quorate } from './in-process.ts';
 
 afterEach(() => void vi.restoreAllMocks());
@@ -10,10 +10,11 @@ afterEach(() => void vi.restoreAllMocks());
 const members = ['a', 'b', 'c'].map((id, lag) => ({ id, address: null, voter: id !== 'c', lag, silentMs: 7 }));
 const STATUS = { leader: 'a', members, problems: [] };
 
-/** Runs a command against a mock leader of version 0.2, which gives these answers in turn. */
+/** Runs a command against a mock leader, which gives these answers in turn. */
 async function cluster(line: string, ...answers: unknown[]) {
   await using leader = await openTcpTransport({ id: 'a', cluster: 'quorate', listen: { host: '127.0.0.1', port: 0 } });
-  for (const group of ['store', 'jobs']) openStateRequests(leader, group, { handler: () => ({}) });
+  const groups = ['store', 'jobs'].map((group) => ({ group, part: group }));
+  openRequests(leader.channel(GROUPS_CHANNEL), { handler: () => groups });
   const ask = vi.spyOn(LeaderRoute.prototype, 'ask').mockImplementation(async () => {
     const answer = answers.shift();
     if (answer instanceof Error) throw answer;
@@ -45,15 +46,6 @@ it.each([
   ['transfer b', 'b'],
 ])('cluster %s prints the new leader', async (line, to) => {
   expect(await cluster(line, STATUS, 'b')).toMatchObject({ code: 0, out: 'b leads\n', lastRequest: { to } });
-});
-
-it.each([
-  ['status', true],
-  ['backup unused', true],
-  ['backup unused --group jobs', false],
-])('`cluster %s` suggests --group after a timeout: %s', async (line, suggests) => {
-  const { error } = await cluster(line, new QuorateError('timeout', 'no leader'));
-  expect(error.includes('--group streams')).toBe(suggests);
 });
 
 it('`cluster status` exits with 1 when a resource is nearly full, and names the fullest member', async () => {
@@ -88,14 +80,6 @@ it.each([
   });
 });
 
-it.each([
-  ['malformed', 0],
-  ['timeout', 1],
-  ['not-supported', 1],
-])('`cluster status` falls back to the v0.1 protocol only for an older server (error: %s)', async (failure, code) => {
-  expect((await cluster('status', new QuorateError(failure, 'no'), STATUS)).code).toBe(code);
-});
-
 const usageOf = (member: string, resource: string, used: number, isNearlyFull: boolean) => ({
   member,
   resource,
@@ -118,4 +102,11 @@ it('`cluster status` reports a nearly full member even if a healthy member uses 
 it('`cluster status` reports each nearly full resource', async () => {
   const capacity = [usageOf('a', 'disk', 95, true), usageOf('a', 'heap', 85, true)];
   expect((await cluster('status --group jobs', { ...STATUS, capacity })).out.match(/PROBLEM/g)).toHaveLength(2);
+});
+
+it('`cluster status` refuses the options of `cluster start`', async () => {
+  expect(await cluster('status --id a')).toMatchObject({
+    code: 2,
+    error: expect.stringContaining('--id is not an option'),
+  });
 });

@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { readConfig } from '../../../src/tools/cli/supervise/config.ts';
 import { commandGate } from '../../../src/tools/cli/supervise/gate.ts';
 import { Agents, shell } from '../supervisor/agents.ts';
@@ -20,7 +20,7 @@ describe('the configuration of quorate supervise', () => {
   it('resolves relative paths against the folder of the config file', async () => {
     const programs = { a: { command }, b: { command, cwd: 'b' }, c: { command, cwd: '/srv' } };
     const { folder, path } = configure({ programs, strategy: 'rest' });
-    expect((await readConfig(path, vi.fn())).options).toEqual({
+    expect((await readConfig(path)).options).toEqual({
       directory: join(folder, 'state'),
       strategy: 'rest',
       programs: { a: { command, cwd: folder }, b: { command, cwd: join(folder, 'b') }, c: programs.c },
@@ -29,7 +29,7 @@ describe('the configuration of quorate supervise', () => {
 
   it('sets no default `cwd` for a program when `versions` is set', async () => {
     const { folder, path } = configure({ programs: { a: { command } }, versions: 'versions' });
-    const { options } = await readConfig(path, vi.fn());
+    const { options } = await readConfig(path);
     expect([options.versions, options.programs]).toEqual([join(folder, 'versions'), { a: { command } }]);
   });
 
@@ -37,7 +37,7 @@ describe('the configuration of quorate supervise', () => {
     [{}, 'unless fleet is set'],
     [{ programs: {}, fleet: {} }, 'unless fleet is set'],
   ])('rejects %j', async (options, message) => {
-    await expect(readConfig(configure(options).path, vi.fn())).rejects.toThrow(message);
+    await expect(readConfig(configure(options).path)).rejects.toThrow(message);
   });
 });
 
@@ -69,7 +69,7 @@ describe('quorate deploy', () => {
       gateMs: 100,
     });
     for (const version of ['1', '2', '3']) mkdirSync(join(folder, version));
-    const agent = await agents.open({ ...(await readConfig(path, vi.fn())).options, onError() {} });
+    const agent = await agents.open({ ...(await readConfig(path)).options, onError() {} });
     await agent.ready();
     const deploy = (what: string) => quorate('deploy', what, '--config', path);
     expect(await deploy('2')).toMatchObject({ code: 0, out: expect.stringContaining('all programs run 2') });

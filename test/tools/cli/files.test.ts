@@ -14,10 +14,7 @@ function fileWith(content: string | Buffer): string {
   return path;
 }
 
-async function read(content: string | Buffer) {
-  const warnings: string[] = [];
-  return { ...(await readConfig(fileWith(content), (text) => warnings.push(text))), warnings };
-}
+const read = (content: string | Buffer) => readConfig(fileWith(content));
 
 describe('the configuration of an agent', () => {
   const text = JSON.stringify({ directory: 'state', programs: { web: { command: ['Café'] } } }, null, 2);
@@ -27,7 +24,7 @@ describe('the configuration of an agent', () => {
     ['in UTF-16', Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['with comments and CRLF', `// ours\r\n${text}`],
   ])('parses the file %s', async (_, content) => {
-    expect(await read(content)).toMatchObject({ options: { programs: { web: { command: ['Café'] } } }, warnings: [] });
+    expect(await read(content)).toMatchObject({ options: { programs: { web: { command: ['Café'] } } } });
   });
 
   it.each([

@@ -49,10 +49,10 @@ it.each([undefined, 'releases'])(
   'resolves paths relative to the config file when `versions` is %s',
   async (versions) => {
     const { folder, path } = configWith({ versions, programs: { a: {}, b: { cwd: 'own' } } });
-    expect((await readConfig(path, () => {})).options).toEqual({
+    expect((await readConfig(path)).options).toEqual({
       directory: join(folder, 'state'),
       versions: versions && join(folder, versions),
-      programs: { a: versions ? {} : { cwd: folder }, b: { cwd: join(folder, 'own') } },
+      programs: { a: versions ? {} : { cwd: folder }, b: { cwd: versions ? 'own' : join(folder, 'own') } },
     });
   },
 );
@@ -99,7 +99,7 @@ it.each([
   [{ fleet: { members: { a: 'a:1' }, cluster: '' } }, 'fleet.cluster'],
   [{ programs: {}, gate: ['a\0'] }, 'NUL'],
 ])('the configuration %j is refused', async (options, message) => {
-  await expect(readConfig(configWith(options).path, () => {})).rejects.toThrow(message);
+  await expect(readConfig(configWith(options).path)).rejects.toThrow(message);
 });
 
 /** A fleet whose store only accepts connections: tests mock the calls of `Fleet`. */
@@ -244,40 +244,6 @@ describe('quorate supervise', () => {
   });
 });
 
-it('`readConfig` keeps `cwd` relative when the path exists only inside a version folder', async () => {
-  const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' } } });
-  mkdirSync(join(folder, 'releases/1/api'), { recursive: true });
-  expect((await readConfig(path, () => {})).options.programs).toEqual({ a: { cwd: 'api' } });
-});
-
-it('`readConfig` prefers a `cwd` beside the config file to the same path inside a version folder', async () => {
-  const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' } } });
-  for (const cwd of ['api', 'releases/1/api']) mkdirSync(join(folder, cwd), { recursive: true });
-  expect((await readConfig(path, () => {})).options.programs).toEqual({ a: { cwd: join(folder, 'api') } });
-});
-
-describe('a relative `cwd` in a configuration with `versions`', () => {
-  async function readWith(...folders: string[]) {
-    const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'web' } } });
-    for (const name of folders) mkdirSync(join(folder, name), { recursive: true });
-    return { folder, programs: (await readConfig(path, () => {})).options.programs };
-  }
-
-  it('stays relative if only one of the versions contains it', async () => {
-    expect((await readWith('releases/1', 'releases/2/web')).programs).toEqual({ a: { cwd: 'web' } });
-  });
-
-  it('prefers a folder beside the config file to a folder in a version', async () => {
-    const { folder, programs } = await readWith('web', 'releases/1/web');
-    expect(programs).toEqual({ a: { cwd: join(folder, 'web') } });
-  });
-
-  it('resolves against the config file if no version contains it', async () => {
-    const { folder, programs } = await readWith('releases/1');
-    expect(programs).toEqual({ a: { cwd: join(folder, 'web') } });
-  });
-});
-
 /** Writes a configuration whose directory looks like an agent's, and returns its path. */
 function agentConfig(): string {
   const { folder, path } = configWith({ programs: {} });
@@ -306,15 +272,8 @@ it('`quorate deploy abort` fails if the upgrade completed and another one follow
   expect(await quorate('deploy', 'abort', '--config', path)).toMatchObject({ code: 1, error: '' });
 });
 
-it("`readConfig` warns only if a relative `cwd` beside the config file shadows a version's folder", async () => {
-  const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' }, b: { cwd: '/' } } });
-  for (const parent of ['', 'releases/1']) mkdirSync(join(folder, parent, 'api'), { recursive: true });
-  const warnings: string[] = [];
-  await readConfig(path, (text) => warnings.push(text));
-  expect(warnings).toEqual([expect.stringContaining(join(folder, 'api'))]);
-});
-
-it('`readConfig` accepts an existing `cwd` even if the `versions` folder cannot be listed', async () => {
-  const { path } = configWith({ versions: process.execPath, programs: { a: { cwd: '.' } } });
-  await expect(readConfig(path, () => {})).resolves.toMatchObject({ fleet: null });
+it('`readConfig` leaves a relative `cwd` to the version, even if that folder exists beside the file', async () => {
+  const { folder, path } = configWith({ versions: 'releases', programs: { a: { cwd: 'api' } } });
+  mkdirSync(join(folder, 'api'));
+  expect((await readConfig(path)).options.programs).toEqual({ a: { cwd: 'api' } });
 });

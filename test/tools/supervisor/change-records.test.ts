@@ -40,13 +40,9 @@ it.each([
 it.each([
   [{ isReady: false }, '1'],
   [{ isReady: false, isAway: true }, '0'],
-  [{ isReady: false, cannotWait: true }, '0'],
-])(
-  '`withTarget` updates an unready member immediately, unless it has `isAway` or `cannotWait` (%j: change %s)',
-  (overrides, b) => {
-    expect(withTarget(FIRST, NEW, members(overrides)).versions).toEqual({ a: '0', b, c: '0' });
-  },
-);
+])('`withTarget` updates an unready member immediately, unless it has `isAway` (%j: change %s)', (overrides, b) => {
+  expect(withTarget(FIRST, NEW, members(overrides)).versions).toEqual({ a: '0', b, c: '0' });
+});
 
 it('changing the initial version starts no rollout once a version has been deployed', () => {
   expect(withTarget(FIRST, { ...NEW, isDeployed: true }, members()).rollout).toBeNull();
@@ -62,7 +58,6 @@ it.each([
   ['0', {}, '0'],
   ['1', { isReady: false }, '0'],
   ['0', { isAway: true }, '1'],
-  ['0', { cannotWait: true }, '1'],
 ])(
   'a change becomes the rollback target once all members run it and are ready (change %s, %j: target %s)',
   (b, overrides, base) => {

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { Election } from '../../../src/entries/coordination.ts';
 import { FleetChangeFixture } from './changes-setup.ts';
 
 describe('a plan that restarts programs', () => {
@@ -36,15 +35,4 @@ it('a corrupt plan is not echoed in the error, and can be replaced', async () =>
   expect(error).toMatchObject({ code: 'state-damaged', message: expect.not.stringContaining('hunter2') });
   await scene.begin();
   expect(scene.runs.size).toBe(3);
-});
-
-it('a newer agent rolls out new options when the elected controller is too old to do so', async () => {
-  const scene = new FleetChangeFixture({ rollout: { canaryMs: 0 } });
-  const grant = await scene.settled(new Election(scene.store, 'fleet-shop', { owner: 'a' }).campaign());
-  const old = { programs: [{ name: 'web', state: 'ready', version: '1', ends: 0 }], controls: {} };
-  await scene.settled(scene.store.put('fleets/shop/hosts/a', JSON.stringify(old)));
-  await scene.begin('old', ['b', 'c']);
-  await scene.plan('new', 6000);
-  expect([scene.starts, (await scene.change())?.phase]).toEqual([['b new 1', 'c new 1'], 'done']);
-  await scene.settled(grant.release());
 });

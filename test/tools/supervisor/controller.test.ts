@@ -13,11 +13,11 @@ const BEGUN: FleetView = {
   hosts: new Map(),
 };
 
-function control(doesUpgrades = true) {
+function control() {
   const put = vi.fn(() => Promise.resolve(9n));
   const store = { put, clock: new VirtualClock() } as never;
   const rules = { rollout: checkRollout(), gate: null, gateMs: 1 };
-  const controller = new Controller({ store, rules, prefix: 'shop/', report() {} }, doesUpgrades);
+  const controller = new Controller({ store, rules, prefix: 'shop/', report() {} });
   return { put, next: (revision: bigint) => controller.next({ ...BEGUN, revision }, signal) };
 }
 
@@ -40,17 +40,11 @@ it('a controller ignores a write conflict but propagates other errors', async ()
   await expect(next(6n)).rejects.toThrow('away');
 });
 
-it('a fallback controller, which handles only option changes, does not advance upgrades', async () => {
-  const { put, next } = control(false);
-  await next(5n);
-  expect(put).not.toHaveBeenCalled();
-});
-
 it('a controller continues from an older record after the store has lost a write', async () => {
   const put = vi.fn(() => Promise.resolve(9n));
   const store = { put, clock: new VirtualClock() } as never;
   const rules = { rollout: checkRollout(), gate: null, gateMs: 1 };
-  const controller = new Controller({ store, rules, prefix: 'shop/', report() {} }, true);
+  const controller = new Controller({ store, rules, prefix: 'shop/', report() {} });
   const written = { ...BEGUN, record: { ...BEGUN.record, versions: { 'a/web': '2' }, rollout: null }, revision: 9n };
   for (const view of [BEGUN, written, BEGUN]) await controller.next(view, signal);
   expect(put).toHaveBeenCalledTimes(2);

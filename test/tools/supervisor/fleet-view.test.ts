@@ -3,12 +3,10 @@ import { withSource } from '../../../src/tools/supervisor/fleet/fetches.ts';
 import {
   membersOf,
   targetOptionsOf,
-  fallbackControllerOf,
   toFleetStatus,
   withPlan,
   type FleetView,
   type HostProgram,
-  type HostRecord,
 } from '../../../src/tools/supervisor/fleet/view.ts';
 
 /**
@@ -24,8 +22,11 @@ function viewWith(overrides: Partial<HostProgram>): FleetView {
     record: { versions: { 'b/db': '2' }, rollout: null },
     revision: 1n,
     hosts: new Map([
-      ['a', { programs, controls: null, changes: null }],
-      ['b', { programs: programs.with(1, { ...programs[1]!, ...overrides }), controls: null, changes: null }],
+      ['a', { programs, controls: null, changes: null, fetched: {} }],
+      [
+        'b',
+        { programs: programs.with(1, { ...programs[1]!, ...overrides }), controls: null, changes: null, fetched: {} },
+      ],
     ]),
   };
 }
@@ -77,15 +78,6 @@ it('uses the version that the agent reports when the plan has no version', () =>
   const view = viewWith({});
   const members = membersOf({ ...view, plan: { programs: view.plan.programs } });
   expect(members.slice(0, 3).map(({ version }) => version)).toEqual(['1', '1', '']);
-});
-
-it.each([
-  [{ waitsFor: null, stuck: false }, 'b'],
-  [null, undefined],
-])('when an older agent reports `controls` as %j, `fallbackControllerOf` returns %s', (controls, host) => {
-  const current: HostRecord = { programs: [], controls: null, changes: null };
-  const hosts = new Map(Object.entries({ c: current, a: { programs: [], controls }, b: current }));
-  expect(fallbackControllerOf({ ...viewWith({}), hosts })).toBe(host);
 });
 
 it('a fleet keeps the download sources of its rollback version, its new version and ten earlier versions', () => {

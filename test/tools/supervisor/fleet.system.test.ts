@@ -9,7 +9,7 @@ import {
   type FleetOptions,
   type Measure,
 } from '../../../src/entries/supervisor.ts';
-import { Agents, statusOf } from './agents.ts';
+import { Agents, outputOf, shell, statusOf } from './agents.ts';
 
 const agents = new Agents();
 const RULES: FleetOptions = { rollout: { canaryMs: 0, settleMs: 0, watchMs: 300 }, gateMs: 50, ttlMs: 1000 };
@@ -175,18 +175,16 @@ it('the first deploy ignores the failed starts from before its version arrived',
   await expect.poll(() => agent.status().rollout?.phase).toBe('done');
 });
 
-it("a deploy reports a relative `cwd` in the agent's folder that shadows the version's folder", async () => {
-  const [versions, onError] = [agents.folder(), vi.fn()];
-  for (const version of ['1', '2']) mkdirSync(join(versions, version, 'src'), { recursive: true });
+it("a relative `cwd` is inside the version, even if the agent's folder has one of that name", async () => {
+  const versions = agents.folder();
+  mkdirSync(join(versions, '1/src'), { recursive: true });
   const agent = await agents.open({
     versions,
     version: '1',
-    programs: { web: { command: program.command, cwd: 'src' } },
-    onError,
+    programs: { web: { command: shell('pwd; exec sleep 1000'), cwd: 'src' } },
   });
   await agent.ready();
-  agent.deploy('2');
-  await expect.poll(() => onError.mock.calls).toMatchObject([[{ code: 'invalid-option' }]]);
+  await expect.poll(() => outputOf(agent.status().programs[0]!.run!)).toBe(`${join(versions, '1/src')}\n`);
 });
 
 it("a temporary job that ran and failed does not run again when its version's folder arrives", async () => {

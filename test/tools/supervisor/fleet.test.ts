@@ -237,14 +237,12 @@ describe('a deploy with a URL', () => {
     expect(endless.mock.lastCall![2]!.signal!.aborted).toBe(true);
   });
 
-  it('is refused without a plan, without agents, and with an agent that is too old', async () => {
+  it('is refused without a plan, and without agents', async () => {
     const scene = new FleetFixture();
     const refusal = () => scene.rejection(scene.fleet.deploy('2', source));
     expect(await refusal()).toMatchObject({ code: 'no-versions' });
     await scene.plan('a');
     expect(await refusal()).toMatchObject({ code: 'no-agent' });
-    await scene.settled(scene.store.put('fleets/shop/hosts/a', '{"programs":[],"controls":null}'));
-    expect(await refusal()).toMatchObject({ code: 'no-such-version' });
   });
 });
 

@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { systemClock } from '../../../src/entries/core.ts';
@@ -75,4 +75,17 @@ it('a run receives environment variables whose names a shell would drop', async 
     0,
   ).ended();
   expect(outputOf(directory)).toBe('a b\n$HOME\nc\n');
+});
+
+it('a script that reopens `/dev/stderr` keeps its earlier output', async () => {
+  const run = start('echo one; echo two >/dev/stderr; echo three >/dev/stdout', 0);
+  await run.ended();
+  expect(outputOf(run.directory)).toBe('one\ntwo\nthree\n');
+});
+
+it('a program outlives a full disk', async () => {
+  const directory = agents.folder();
+  symlinkSync('/dev/full', join(directory, 'output'));
+  const run = start('head -c 1000000 /dev/zero | tr "\\0" "\\n"', 1000, directory);
+  expect(await run.ended()).toEqual({ code: 0, signal: null });
 });

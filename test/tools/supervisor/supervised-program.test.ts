@@ -137,7 +137,7 @@ it('a program without a pid is not ready, and its exit is reported even if its f
 
 it.each([
   ['api', '/releases/7/api'],
-  ['.', '.'],
+  ['.', '/releases/7'],
 ])('resolves the cwd %s to %s', (cwd, expected) => {
   expect(startProgram({ cwd }).start.mock.lastCall![0].cwd).toBe(expected);
 });

@@ -49,7 +49,7 @@ function memberOnOldVersion(overrides: Partial<HostRecord['programs'][number]>):
     plan: { programs: { web: { command: ['web'], hosts: ['a'] } } },
     record: { versions: { 'a/web': '2' }, rollout: null },
     revision: 1n,
-    hosts: new Map([['a', { programs: [program], controls: null }]]),
+    hosts: new Map([['a', { programs: [program], controls: null, changes: null, fetched: {} }]]),
   })[0];
 }
 

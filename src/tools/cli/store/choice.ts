@@ -1,5 +1,4 @@
 import { checkNodeId } from '../../../base/core/node-id.ts';
-import { warn } from '../../../base/core/report.ts';
 import { quoteArg, usageError, type parseOptions } from '../shell.ts';
 
 /** The options shared by all commands that use a store. */
@@ -48,7 +47,7 @@ export function resolveStoreChoice(values: StoreValues, environment: NodeJS.Proc
   const { QUORATE_STORE, QUORATE_MEMBERS = '' } = environment;
   const memberArgs = member.length > 0 ? member : QUORATE_MEMBERS.split(',').filter((text) => text !== '');
   if (store === undefined && memberArgs.length > 0) {
-    if (member.length === 0) warnOfIgnoredUrl('QUORATE_MEMBERS', environment);
+    if (member.length === 0) refuseSecondUrl('QUORATE_MEMBERS', environment);
     const members = Object.fromEntries(memberArgs.map((text) => parseMember(text)));
     return { url: null, members, cluster: resolveClusterName(values, environment), group: values.group, secretFile };
   }
@@ -70,7 +69,7 @@ export function resolveStoreChoice(values: StoreValues, environment: NodeJS.Proc
   if (values.cluster !== undefined)
     throw usageError('--cluster works only with --member; for other engines, add ?prefix= to --store');
   if (values.group !== undefined) throw usageError('--group works only with --member');
-  if (store === undefined) warnOfIgnoredUrl('QUORATE_STORE', environment);
+  if (store === undefined) refuseSecondUrl('QUORATE_STORE', environment);
   return { url, members: {}, secretFile };
 }
 
@@ -82,10 +81,10 @@ export function readAppUrl({ QUORATE_URL: url }: NodeJS.ProcessEnv): AppUrl | un
   return url ? { name: 'QUORATE_URL', url } : undefined;
 }
 
-/** Warns that a more specific environment variable overrides `QUORATE_URL`. */
-export function warnOfIgnoredUrl(variable: string, environment: NodeJS.ProcessEnv): void {
+/** Refuses another variable that names an engine beside `QUORATE_URL`. @throws UsageError */
+export function refuseSecondUrl(variable: string, environment: NodeJS.ProcessEnv): void {
   if (readAppUrl(environment) === undefined) return;
-  warn({}, 'invalid-option', `QUORATE_URL is ignored, because ${variable} is set; unset one of them`);
+  throw usageError(`both QUORATE_URL and ${variable} are set; unset one of them`);
 }
 
 /** The options of `kv copy` and `jobs move`. */

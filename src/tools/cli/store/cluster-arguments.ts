@@ -103,12 +103,9 @@ type Values = ReturnType<typeof parseOptions<typeof CLUSTER_OPTIONS>>['values'];
 const VERBS = ['start', 'status', 'add', 'remove', 'transfer', 'promote', 'backup'] as const;
 type Verb = (typeof VERBS)[number];
 
-/**
- * The subcommands that accept each option. Compatibility: `status` also accepts the options of `start`, because scripts
- * for version 0.1 may pass them.
- */
+/** The subcommands that accept each option. */
 const VERBS_BY_OPTION: Readonly<Record<string, readonly Verb[] | undefined>> = {
-  ...Object.fromEntries(Object.keys(START_OPTIONS).map((name) => [name, ['start', 'status']])),
+  ...Object.fromEntries(Object.keys(START_OPTIONS).map((name) => [name, ['start']])),
   learner: ['add'],
   force: ['add', 'remove', 'promote'],
 };

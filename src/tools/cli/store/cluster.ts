@@ -2,7 +2,7 @@
  * Runs the `quorate cluster` commands that operate on a running cluster: status, add, remove, transfer, promote and
  * backup.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { seeRecoveryGuide } from '../../../replication/log/log-errors.ts';
 import { describeCapacity, percentOf, type Capacity } from '../../../replication/state/capacity.ts';
@@ -44,13 +44,7 @@ export async function operate(command: OperateCommand, streams: Streams): Promis
   const connection = await resolveConnection(command.store);
   const { group, part } = await findGroup(connection, null, command.store);
   const isStore = part === 'store' && command.store.group === undefined;
-  try {
-    return await runOnCluster({ ...connection, group }, isStore, command, streams);
-  } catch (error) {
-    if (!isStore || !isQuorateError(error, 'timeout')) throw error;
-    const message = `${error.message}. Members of version 0.2 that keep no store need --group jobs, --group streams or --group raft`;
-    throw new QuorateError('timeout', message, { cause: error, outcome: error.outcome });
-  }
+  return runOnCluster({ ...connection, group }, isStore, command, streams);
 }
 
 /** Connects to the chosen replication group, and runs the operation. `isStore` says whether the group hosts a store. */
@@ -87,12 +81,8 @@ async function runOnCluster(
 }
 
 async function readStoreStatus(store: ConnectedStore): Promise<Status> {
-  const cluster = await store.clusterStatus().catch((error: unknown) => {
-    // Compatibility: members on version 0.1 reject this request as `malformed`. Rethrow other errors, which explain why
-    // no leader answers.
-    if (!isQuorateError(error, 'malformed')) throw error;
-  });
-  return { ...(await storeStatus(store)), ...(cluster?.capacity && { capacity: cluster.capacity }) };
+  const { capacity } = await store.clusterStatus();
+  return { ...(await storeStatus(store)), ...(capacity && { capacity }) };
 }
 
 /** The status of any cluster, plus the store's fields if it hosts a store. */

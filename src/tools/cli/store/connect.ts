@@ -3,7 +3,6 @@
  * ZooKeeper, NATS, PostgreSQL or Redis.
  */
 import { readFile } from 'node:fs/promises';
-import { warn } from '../../../base/core/report.ts';
 import { readText } from '../../../base/core/text.ts';
 import { resolveClusterTls } from '../../../services/app/node/cluster.ts';
 import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from '../../../services/app/node/url.ts';
@@ -61,7 +60,7 @@ const engines: Readonly<Record<string, StoreConnector>> = {
   },
   zookeeper: {
     connect({ hosts, path, username, password, tls, parameters: { prefix: root } }) {
-      if (path.length > 1) warn({}, 'unknown-option', `--store ignores the path ${path}; write ?prefix=${path}`);
+      if (path.length > 1) throw usageError(`a ZooKeeper URL in --store takes no path; write ?prefix=${path}`);
       return connectZooKeeper({ servers: hosts.join(','), ...definedOnly({ username, password, tls, root }) });
     },
   },

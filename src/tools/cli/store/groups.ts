@@ -10,7 +10,6 @@ import { ChannelRequests } from '../../../io/requests/request.ts';
 import { describeGroup, GROUPS_CHANNEL, isPartGroup } from '../../../replication/state/cluster/groups.ts';
 import type { Part, PartGroup } from '../../../replication/state/cluster/groups.ts';
 import { openClientTransport } from '../../../replication/state/node/connect.ts';
-import { openStateRequests } from '../../../replication/state/service.ts';
 import { GROUP as APP } from '../../../services/app/embedded/state.ts';
 import type { ConnectStoreOptions } from '../../../services/coordination/node/member.ts';
 import { usageError } from '../shell.ts';
@@ -56,7 +55,6 @@ export async function findGroup(
 /** The groups that the members run. Empty if they run the expected group, or do not answer. */
 async function discoverOtherGroups(expected: string, transport: Transport, members: string[]): Promise<PartGroup[]> {
   await using listRequests = new ChannelRequests(transport.channel(GROUPS_CHANNEL), {});
-  await using groupRequests = openStateRequests(transport, expected, {});
   const parts = new Map<string, string>();
   const respondedMembers = new Set<string>();
   const askForList = async (id: string): Promise<void> => {
@@ -64,9 +62,7 @@ async function discoverOtherGroups(expected: string, transport: Transport, membe
     for (const { group, part } of list.filter(isPartGroup)) parts.set(group, part);
     respondedMembers.add(id);
   };
-  // Compatibility: version 0.2 members cannot list their groups, so also probe the expected group directly.
-  const tryExpected = (id: string) => groupRequests.request(id, 'members').then(() => parts.set(expected, ''));
-  listRequests.onPeerUp.add((id) => void Promise.allSettled([tryExpected(id), askForList(id)]));
+  listRequests.onPeerUp.add((id) => void askForList(id).catch(() => {}));
   const isSettled = (id: string): boolean =>
     respondedMembers.has(id) || transport.status().peers.some((peer) => peer.id === id && peer.problem !== undefined);
   const deadline = systemClock.now() + DISCOVERY_TIMEOUT_MS;

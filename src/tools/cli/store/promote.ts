@@ -17,11 +17,8 @@ const PRIMARY_TIMEOUT_MS = 3000;
 /** How long a backup may take to become the primary, in milliseconds. */
 const PROMOTION_TIMEOUT_MS = 15_000;
 
-/**
- * The error codes from a member that cannot be promoted directly: its protocol elects leaders. Compatibility: a member
- * that runs version 0.2 cannot be promoted directly either.
- */
-const CANNOT_TAKE_OVER = ['not-supported', 'not-leader', 'malformed'];
+/** The error codes from a member that cannot be promoted directly: its protocol elects leaders. */
+const CANNOT_TAKE_OVER = ['not-supported', 'not-leader'];
 
 /**
  * Makes a member the leader. If the current leader is reachable, it transfers leadership, which loses no writes; a
@@ -46,7 +43,7 @@ export async function promote(
   if (leader !== id) throw new QuorateError('not-promoted', `${leader} became the leader, not ${id}; try again`);
 }
 
-/** Asks the member itself to take over. Resolves with `false` if its protocol or version cannot. */
+/** Asks the member itself to take over. Resolves with `false` if its protocol cannot. */
 async function takeOver(connection: GroupConnection, id: string, force: boolean): Promise<boolean> {
   if (!Object.hasOwn(connection.members, id))
     throw new QuorateError('not-found', `${id} is not in your list of members; add --member ${id}=HOST:PORT`);

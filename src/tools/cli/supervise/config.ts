@@ -1,4 +1,3 @@
-import { existsSync, readdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { parseJson } from '../../../base/config/node/json.ts';
 import { LineError } from '../../../base/config/node/lines.ts';
@@ -6,7 +5,6 @@ import { readTextFile } from '../../../base/config/node/text-file.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { suggestName } from '../../../base/core/spelling.ts';
 import {
   AGENT_KEYS,
@@ -57,15 +55,12 @@ const SECTIONS = [
   [GIVE_UP_KEYS, 'in giveUp'],
 ] as const;
 
-type Warn = (text: string) => void;
-
 /**
  * Reads a configuration.
  *
- * @param warn - receives a warning for each `cwd` that deploys do not change
  * @throws InvalidOptionError; QuorateError with code `unknown-option` for any unknown key
  */
-export async function readConfig(path: string, warn: Warn): Promise<Configuration> {
+export async function readConfig(path: string): Promise<Configuration> {
   const folder = dirname(resolve(path));
   const file = await readJsonFile('CONFIG', path);
   if (!isObject(file))
@@ -77,45 +72,22 @@ export async function readConfig(path: string, warn: Warn): Promise<Configuratio
   const options = {
     ...others,
     directory: typeof directory === 'string' ? resolve(folder, directory) : directory,
-    ...(programs !== undefined && { programs: resolvePrograms(programs, folder, versions, warn) }),
+    ...(programs !== undefined && { programs: versions === undefined ? resolvePrograms(programs, folder) : programs }),
     ...(versions !== undefined && { versions: typeof versions === 'string' ? resolve(folder, versions) : versions }),
     ...(gate !== undefined && { gate: commandGate(gate, folder) }),
   };
   return { options, fleet: fleet === null ? null : checkFleet(fleet) };
 }
 
-/**
- * Resolves each program's `cwd` against the folder of the configuration file. A `cwd` that exists only inside the
- * directories of deployed versions stays relative, so that it follows each deploy.
- */
+/** Resolves the `cwd` of programs without versions against the folder of the configuration file. */
 function resolvePrograms(
   programs: Readonly<Record<string, ProgramOptions>>,
   folder: string,
-  versions: string | undefined,
-  warn: Warn,
 ): Readonly<Record<string, ProgramOptions>> {
-  const defaultCwd = versions === undefined ? folder : null;
-  const root = typeof versions === 'string' ? resolve(folder, versions) : '';
-  const isInVersion = (cwd: string): boolean => {
-    const pathFromConfig = resolve(folder, cwd);
-    const isOtherFolder = (path: string): boolean => path !== pathFromConfig && existsSync(path);
-    const existsInVersion = (): boolean =>
-      existsSync(root) && readdirSync(root).some((version) => isOtherFolder(resolve(root, version, cwd)));
-    if (!existsSync(pathFromConfig)) return existsInVersion();
-    // Ignore errors such as a missing permission to list the versions, because this check only produces a warning.
-    if (tryOrUndefined(existsInVersion) !== true) return false;
-    warn(
-      `the cwd ${cwd} is ${pathFromConfig}, not the folder of that name in each version, so deploys do not change it`,
-    );
-    return false;
-  };
   const resolved = checkProgramEntries(programs).map(([name, program]): [string, ProgramOptions] => {
     if (!isObject(program)) return [name, program];
-    const cwd =
-      typeof program.cwd === 'string' && !isInVersion(program.cwd)
-        ? resolve(folder, program.cwd)
-        : (program.cwd ?? defaultCwd);
-    return [name, cwd === null ? program : { ...program, cwd }];
+    const cwd = program.cwd ?? '';
+    return [name, typeof cwd === 'string' ? { ...program, cwd: resolve(folder, cwd) } : program];
   });
   return Object.fromEntries(resolved);
 }

@@ -54,8 +54,7 @@ export async function runSuperviseCommand(command: SuperviseCommand, { out, erro
     return 0;
   }
   const print = (data: object, text: string): void => out(command.json ? `${JSON.stringify(data)}\n` : `${text}\n`);
-  const warn = (text: string): void => error(`quorate: WARNING: ${escapeControls(text)}\n`);
-  const config = await readConfig(command.config, command.type === 'supervise' ? warn : () => {});
+  const config = await readConfig(command.config);
   if (command.type === 'supervise') return supervise(command.config, config, print, error);
   if (config.fleet === null) return deploy(command, agentDeployer(config), print);
   const { fleet, store } = await openFleet(config.fleet, config.options);
@@ -156,7 +155,7 @@ async function runUntilSignal(agent: Agent, config: Configuration, watchdog: Abo
 
 async function reloadPrograms(agent: Agent, path: string, error: Streams['error']): Promise<void> {
   try {
-    const { options } = await readConfig(path, (text) => error(`quorate: WARNING: ${escapeControls(text)}\n`));
+    const { options } = await readConfig(path);
     if (options.programs !== undefined) agent.setPrograms(options.programs);
   } catch (cause) {
     error(`quorate: the programs stay as they are: ${escapeControls(reasonOf(cause))}\n`);

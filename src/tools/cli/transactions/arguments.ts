@@ -7,7 +7,7 @@ import {
   readAppUrl,
   resolveClusterName,
   parseMember,
-  warnOfIgnoredUrl,
+  refuseSecondUrl,
   type AppUrl,
   parseSecretFile,
   type SecretFile,
@@ -166,7 +166,7 @@ function chooseStore(values: Values, environment: NodeJS.ProcessEnv): Transactio
       secretFile,
     };
   }
-  if (database === undefined) warnOfIgnoredUrl('QUORATE_DATABASE', environment);
+  if (database === undefined) refuseSecondUrl('QUORATE_DATABASE', environment);
   for (const name of ['cluster', 'group'] as const)
     if (values[name] !== undefined) throw usageError(`--${name} works only with --member or --node`);
   if (secretFile !== null) throw usageError('--secret-file works only with --member');

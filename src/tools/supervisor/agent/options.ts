@@ -22,8 +22,8 @@ export interface ProgramOptions {
   /** The program and its arguments. A name without `/` is looked for on the PATH. */
   readonly command: readonly string[];
   /**
-   * The working directory. A relative path, such as `api`, is inside the folder of the program's version, unless it
-   * exists in the agent's working directory.
+   * The working directory. A relative path, such as `api`, is inside the folder of the program's version. Without
+   * versions, it is relative to the agent's working directory, or to the configuration file.
    *
    * @defaultValue the folder of the program's version, or the agent's working directory if there are no versions
    */
@@ -55,8 +55,6 @@ export interface ProgramOptions {
 /**
  * Options of {@link openAgent}.
  *
- * - If the folder of a relative `cwd` also exists beside the configuration file or in the agent's working directory, it
- *   is used instead of the version's subfolder.
  * - Jobs (`transient`, `temporary`) run again in each version. A job that exits with code 0 counts as ready, but not as
  *   the canary.
  * - If the old version does not become ready either, the rollback ends after `readyMs`. A rollback that would lose the
@@ -121,7 +119,7 @@ export interface AgentOptions extends ReportOptions {
   /**
    * The size in bytes at which the output file of a run is rotated. Up to twice this much is kept.
    *
-   * Rotation copies the file to `output.old`. Programs write directly to the file, so a dead agent cannot block them.
+   * Rotation copies the file to `output.old`. A separate process writes the file, so a dead agent blocks no program.
    *
    * @defaultValue 10,000,000
    */

@@ -140,7 +140,7 @@ export class SupervisedProgram {
     writeFileSync(join(directory, FILES.spec), `${this.#fingerprintOf(version)}\n${version ?? ''}`);
     const baseFolder = version === null || versions === null ? process.cwd() : join(versions, version);
     this.#missingFolder = existsSync(baseFolder) ? null : baseFolder;
-    const cwd = this.#resolveCwd(baseFolder);
+    const cwd = resolve(baseFolder, this.#program.cwd ?? '');
     const agentEnv = {
       QUORATE_PROGRAM: name,
       [NOTIFY_VARIABLE]: join(directory, FILES.notice),
@@ -169,33 +169,14 @@ export class SupervisedProgram {
     return this.#lastExit?.code !== 0;
   }
 
-  #resolveCwd(baseFolder: string): string {
-    const { cwd } = this.#program;
-    // Compatibility: a relative `cwd` is resolved against the agent's working directory if it exists there, and
-    // otherwise against the version's folder.
-    return cwd !== null && existsSync(cwd) ? cwd : resolve(baseFolder, cwd ?? '');
-  }
-
   /**
    * Returns an error to report if the program is changing version, but its `cwd` or command still points into the
-   * old version, or to a folder beside the agent.
+   * old version.
    */
   stalePath(version: string | null, versions: string | null): QuorateError | null {
     if (versions === null || version === null || this.#version === null || version === this.#version) return null;
-    const { cwd } = this.#program;
-    const [used, versioned] = [
-      resolve(this.#resolveCwd(join(versions, version))),
-      resolve(versions, version, cwd ?? ''),
-    ];
-    if (used !== versioned && existsSync(versioned)) {
-      const problem = `${this.name} should run version ${version}, but its cwd is ${used}, not ${versioned}`;
-      return new QuorateError(
-        'invalid-option',
-        `${problem}; start the agent in another folder, or give an absolute cwd`,
-      );
-    }
     const oldVersionFolder = join(versions, this.#version);
-    const paths = [used, ...this.#program.command];
+    const paths = [resolve(versions, version, this.#program.cwd ?? ''), ...this.#program.command];
     if (!paths.some((path) => `${path}/`.startsWith(`${oldVersionFolder}/`))) return null;
     const problem = `${this.name} should run version ${version}, but its cwd or command is in ${oldVersionFolder}`;
     return new QuorateError('invalid-option', `${problem}; use a path relative to the version's folder`);

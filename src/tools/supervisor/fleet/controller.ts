@@ -24,7 +24,6 @@ type Progress = Pick<RolloutStatus, 'waitsFor' | 'stuck'>;
 /** Drives the upgrade and the plan change that are stored for a fleet. */
 export class Controller {
   readonly #deps: ControllerDependencies;
-  readonly #doesUpgrades: boolean;
   readonly #changes: Changes;
   #upgrades: Upgrades | null = null;
   #record: FleetRecord | null = null;
@@ -34,13 +33,8 @@ export class Controller {
    */
   #lastWriteRevision = -1n;
 
-  /**
-   * @param doesUpgrades - Compatibility: `false` if the elected controller runs an older release; that controller then
-   *   handles upgrades, and this one only plan changes
-   */
-  constructor(deps: ControllerDependencies, doesUpgrades: boolean) {
+  constructor(deps: ControllerDependencies) {
     this.#deps = deps;
-    this.#doesUpgrades = doesUpgrades;
     this.#changes = new Changes(deps.rules, deps.store.clock, deps.report);
   }
 
@@ -66,7 +60,7 @@ export class Controller {
     const { record } = view;
     const planned = withPlan(view);
     if (planned !== record) return planned;
-    const upgraded = this.#doesUpgrades ? this.#upgrade(view) : record;
+    const upgraded = this.#upgrade(view);
     if (upgraded !== record || record.change === undefined) return upgraded;
     const change = this.#changes.next(record.change, membersOf(view));
     return change === record.change ? record : { ...record, change: { ...change, plan: record.change.plan } };

@@ -25,10 +25,10 @@ export function isFetched(view: FleetView, id: string): boolean {
   const hosts = [...view.hosts].filter(([host]) => programsOnHost(view, host).length > 0);
   if (hosts.length === 0) throw new QuorateError('no-agent', 'no host of the plan has a running agent; start one');
   for (const [host, { fetched }] of hosts) {
-    const failure = fetched === undefined ? 'its agent is too old to download a version; upgrade it' : fetched[id];
+    const failure = fetched[id];
     if (typeof failure === 'string') throw new QuorateError('no-such-version', `${host}: ${failure}`);
   }
-  return hosts.every(([, { fetched }]) => fetched?.[id] === null);
+  return hosts.every(([, { fetched }]) => fetched[id] === null);
 }
 
 /** Adds the source of the version being rolled out to a record. Keeps the sources that a rollback needs. */

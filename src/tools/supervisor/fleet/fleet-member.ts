@@ -22,7 +22,6 @@ import type { Fleet } from './fleet.ts';
 import {
   memberName,
   targetOptionsOf,
-  fallbackControllerOf,
   toFleetStatus,
   targetVersionOf,
   buildView,
@@ -99,7 +98,6 @@ export class FleetMember implements AsyncDisposable {
       this.#watchStore(),
       this.#publishStatus(),
       this.#runElection(),
-      this.#runFallbackController(),
       this.#downloadMissing(),
     ]);
   }
@@ -160,9 +158,7 @@ export class FleetMember implements AsyncDisposable {
   #applyPlan(): void {
     const { agent, host, prefix } = this.#options;
     if (!this.#entries.has(`${prefix}plan`)) return;
-    // Leave out the hosts' status reports. Compatibility: a leftover report from an older release on this host would
-    // make this agent look like a legacy agent, and so apply a new plan without waiting for the rolling restart.
-    const view: FleetView = { ...this.#view!, hosts: new Map() };
+    const view = this.#view!;
     this.#missingDownload = this.#fetches.missing(view);
     if (this.#missingDownload !== undefined) return;
     const hostPrograms = Object.entries(view.plan.programs).filter(([, { hosts }]) => hosts.includes(host));
@@ -228,37 +224,24 @@ export class FleetMember implements AsyncDisposable {
       // Two controllers do no harm, because each writes only if the record is unchanged.
       const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs, onError, unsafe: true });
       await using grant = await election.campaign({ signal });
-      await this.#control(true, () => !grant.signal.aborted);
+      await this.#control(() => !grant.signal.aborted);
     });
   }
 
-  /**
-   * Compatibility: acts as a second controller, for plan changes only, while the elected controller runs an older
-   * release that does not support them.
-   */
-  #runFallbackController(): Promise<void> {
-    const { host } = this.#options;
-    const shouldControl = (): boolean =>
-      this.#view !== null && this.#upgradeProgress === null && fallbackControllerOf(this.#view) === host;
-    return this.#repeatUntilClosed(async () => {
-      if (shouldControl()) await this.#control(false, shouldControl);
-    });
-  }
-
-  async #control(doesUpgrades: boolean, shouldControl: () => boolean): Promise<void> {
+  async #control(shouldControl: () => boolean): Promise<void> {
     const { signal } = this.#closed;
-    const controller = new Controller(this.#options, doesUpgrades);
+    const controller = new Controller(this.#options);
     try {
       for (; shouldControl() && !signal.aborted; await sleepInBackground(this.#options.store.clock, POLL_MS, signal)) {
         if (this.#view === null) continue;
         const progress = await controller.next(this.#view, signal);
         this.#changeProgress = progress.change;
-        if (doesUpgrades) this.#upgradeProgress = progress.upgrade;
+        this.#upgradeProgress = progress.upgrade;
       }
     } finally {
       controller.close();
       this.#changeProgress = null;
-      if (doesUpgrades) this.#upgradeProgress = null;
+      this.#upgradeProgress = null;
     }
   }
 

@@ -59,16 +59,12 @@ export interface HostRecord {
   readonly programs: readonly HostProgram[];
   /** What the upgrade is waiting for, if this agent is the controller; otherwise `null`. */
   readonly controls: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
-  /**
-   * Like `controls`, for changes of the plan. Missing if the agent's version is too old to roll out changes; it then
-   * applies each plan at once.
-   */
-  readonly changes?: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
+  /** Like `controls`, for changes of the plan. */
+  readonly changes: { readonly waitsFor: string | null; readonly stuck: boolean } | null;
   /**
    * The results of this host's finished downloads for pending deploys, by id: the reason for the failure, or `null`.
-   * Missing if the agent's version is too old to download.
    */
-  readonly fetched?: Readonly<Record<string, string | null>>;
+  readonly fetched: Readonly<Record<string, string | null>>;
   /** The version that the agent must download before it can follow the plan. */
   readonly downloading?: string;
 }
@@ -78,7 +74,7 @@ export interface HostRecord {
  */
 export interface FleetRecord extends VersionRecord {
   /**
-   * The plan change, with the revision of the plan that it reflects. Older agents preserve this field but ignore it.
+   * The plan change, with the revision of the plan that it reflects.
    */
   readonly change?: ChangeRecord & { readonly plan: string };
   /** Where to download recent versions, for hosts that were offline during their deploy. */
@@ -111,14 +107,6 @@ export function memberName(host: string, program: string): string {
 }
 
 /**
- * Compatibility: whether a host's agent runs an older release, which applies a new plan at once instead of taking part
- * in a rolling restart.
- */
-function hasLegacyAgent({ hosts }: FleetView, host: string): boolean {
-  return hosts.has(host) && hosts.get(host)!.changes === undefined;
-}
-
-/**
  * Whether a host is still downloading a version that already runs elsewhere. Such a host is treated as offline, so that
  * a slow download does not cause a rollback.
  */
@@ -133,9 +121,7 @@ function isCatchingUp({ hosts }: FleetView, host: string): boolean {
 /** Returns a member's current start options, or `undefined` if they come directly from the plan. */
 function startSpecOf(view: FleetView, host: string, program: string): StartSpec | undefined {
   const { change } = view.record;
-  return change === undefined || hasLegacyAgent(view, host)
-    ? undefined
-    : memberStartSpec(change, memberName(host, program), program);
+  return change === undefined ? undefined : memberStartSpec(change, memberName(host, program), program);
 }
 
 /** The version that a member should run, or `null` if its agent decides. */
@@ -167,12 +153,8 @@ export function membersOf(view: FleetView): readonly ChangeMember[] {
       const name = memberName(host, programName);
       const reported = view.hosts.get(host)?.programs.find((program) => program.name === programName);
       const version = targetVersionOf(view, host, programName) ?? reported?.version ?? '';
-      const isLegacyAgent = hasLegacyAgent(view, host);
       const isBehind =
-        change !== undefined &&
-        !isLegacyAgent &&
-        isChanging(change, name) &&
-        reported?.change !== changeNumberOf(change, name);
+        change !== undefined && isChanging(change, name) && reported?.change !== changeNumberOf(change, name);
       const isCurrent = (reported?.version ?? '') === version && !isBehind;
       const isOffline = !view.hosts.has(host) || isCatchingUp(view, host);
       const consecutiveExits = isCurrent ? (reported?.ends ?? 0) : 0;
@@ -189,7 +171,6 @@ export function membersOf(view: FleetView): readonly ChangeMember[] {
         group: programName,
         isAway: isOffline,
         stateless,
-        cannotWait: isLegacyAgent,
       };
     }),
   );
@@ -206,13 +187,6 @@ export function withPlan(view: FleetView): FleetRecord {
   const target = { starts: startSpecs, isDeployed: record.deployed !== undefined };
   const change = withTarget(record.change ?? initialChangeRecord(startSpecs), target, membersOf(view));
   return { ...record, change: { ...change, plan: String(planRevision) } };
-}
-
-/** The host that drives plan changes if the controller is too old to support them, otherwise `undefined`. */
-export function fallbackControllerOf(view: FleetView): string | undefined {
-  const hosts = [...view.hosts.keys()].sort();
-  const isNeeded = hosts.some((host) => hasLegacyAgent(view, host) && view.hosts.get(host)!.controls !== null);
-  return isNeeded ? hosts.find((host) => !hasLegacyAgent(view, host)) : undefined;
 }
 
 /** The status of a fleet. */
@@ -280,7 +254,7 @@ export function toFleetStatus(view: FleetView): FleetStatus {
   const controller = hosts.find(({ controls }) => controls !== null);
   const toStatus = (
     rollout: RolloutRecord | null | undefined,
-    progress: HostRecord['changes'],
+    progress: HostRecord['changes'] | undefined,
   ): RolloutStatus | null => {
     if (!isInProgress(rollout)) return rollout ? { ...rollout, waitsFor: null, stuck: false } : null;
     return { ...rollout!, ...(progress ?? { waitsFor: 'the agents to choose a controller', stuck: false }) };

@@ -50,11 +50,6 @@ export interface ChangeMember extends RolloutMember {
   readonly program: string;
   /** Whether the member has exited and will not restart. The rollout waits for it only if its options change. */
   readonly hasEnded: boolean;
-  /**
-   * Compatibility: whether the member's agent runs an older release without rolling restarts, and so has already
-   * applied the new options.
-   */
-  readonly cannotWait?: boolean;
 }
 
 /** The target start options of all programs. */
@@ -99,11 +94,6 @@ function startSpecAtChange({ starts }: ChangeRecord, change: string, program: st
   return Object.hasOwn(found, program) ? found[program] : undefined;
 }
 
-/** Whether the rollout decides when a member restarts: its host is online, and its agent supports rolling restarts. */
-function followsRollout({ isAway, cannotWait }: ChangeMember): boolean {
-  return !isAway && cannotWait !== true;
-}
-
 /** Whether a member is part of the change in progress. */
 export function isChanging({ rollout }: ChangeRecord, member: string): boolean {
   return isInProgress(rollout) && Object.hasOwn(rollout!.from, member);
@@ -131,7 +121,7 @@ export function withTarget(before: ChangeRecord, target: TargetSpecs, members: r
   const versions = changed.map((member): [string, string] => {
     const { name, program, isReady } = member;
     const current = changeNumberOf(record, name);
-    return [name, matchesTarget(current, program) || (!isReady && followsRollout(member)) ? to : current];
+    return [name, matchesTarget(current, program) || (!isReady && !member.isAway) ? to : current];
   });
   const from = Object.fromEntries(changed.map(({ name }) => [name, base]));
   return prune({
@@ -166,7 +156,7 @@ function applyRestartFreeChanges(record: ChangeRecord, { starts, isDeployed }: T
 export function confirmChange(record: ChangeRecord, members: readonly ChangeMember[]): ChangeRecord {
   const { rollout } = record;
   if (rollout?.phase !== 'forward') return record;
-  const affected = members.filter((member) => isChanging(record, member.name) && followsRollout(member));
+  const affected = members.filter((member) => isChanging(record, member.name) && !member.isAway);
   if (
     affected.length === 0 ||
     !affected.every(({ name, isReady }) => isReady && changeNumberOf(record, name) === rollout.to)
@@ -219,7 +209,7 @@ export class Changes {
       const { name, program, hasEnded } = member;
       const [before, after] = [startSpecAtChange(record, deployed, program), startSpecAtChange(record, to, program)];
       const isSame = !isChanging(record, name) && (!before || !after || keyOf(before) === keyOf(after));
-      const isSkipped = isSame || !followsRollout(member);
+      const isSkipped = isSame || member.isAway === true;
       return isSame && hasEnded ? [] : [{ ...member, version: changeNumberOf(record, name), isSkipped }];
     });
     const before = this.#upgrades.record;

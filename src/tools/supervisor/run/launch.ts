@@ -3,9 +3,10 @@
  * file) to the folder of this execution ("run"), from which a later agent can tell whether the program started.
  */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
-import { accessSync, closeSync, constants, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { accessSync, closeSync, constants, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
 import { QuorateError } from '../../../base/core/errors.ts';
+import { openOutput } from './output.ts';
 import { isArgumentOfAny, parseStat, readOrEmpty, type ProcessId } from './processes.ts';
 
 /** The parameters for starting a process. */
@@ -34,19 +35,20 @@ const LAUNCHER =
 /** The claim file, which identifies a run's process. */
 const CLAIM = 'process';
 
-/** The file that receives a run's standard output and standard error. */
-export const OUTPUT = 'output';
+/** The environment variable that names a run's folder. All descendants of the run inherit it. */
+export const RUN_VARIABLE = 'QUORATE_RUN';
 
 /**
- * Starts a program in a session and process group of its own. It writes straight to a file, so that it does not notice
- * when the agent ends.
+ * Starts a program in a session and process group of its own. Its output bypasses the agent, so that it does not
+ * notice when the agent ends.
  *
  * @throws QuorateError with code `cannot-start`, and the reason
  */
 export function launch({ directory, command, cwd, env }: Launch): ChildProcess {
   const [name = '', ...args] = command;
-  const wrapped = preserveEnv(findProgram(name, cwd, env.PATH), env);
-  const output = openSync(join(directory, OUTPUT), 'a', 0o640);
+  const mark = { [RUN_VARIABLE]: directory };
+  const wrapped = preserveEnv(findProgram(name, cwd, env.PATH), { ...env, ...mark });
+  const output = openOutput(directory, mark);
   try {
     return spawn('/bin/sh', ['-c', LAUNCHER, join(directory, CLAIM), ...wrapped.command, ...args], {
       cwd,

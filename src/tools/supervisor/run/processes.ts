@@ -73,7 +73,7 @@ function pids(): readonly number[] {
 }
 
 /** Whether a process's initial environment contains the given `NAME=value`. */
-function hasInEnvironment(pid: number, assignment: string): boolean {
+export function hasInEnvironment(pid: number, assignment: string): boolean {
   return `\0${readOrEmpty(`/proc/${pid}/environ`)}`.includes(`\0${assignment}\0`);
 }
 

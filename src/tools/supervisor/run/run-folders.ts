@@ -12,7 +12,7 @@ import {
   truncateSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { OUTPUT } from './launch.ts';
+import { OUTPUT } from './output.ts';
 
 /** The folders of one program's executions ("runs"), each named by a sequence number and the start time. */
 export class RunFolders {
@@ -46,7 +46,7 @@ function numberOf(name: string): number {
 
 /**
  * Rotates a run's output to `output.old` when it exceeds `maxBytes`, so that at most about twice that is kept. The
- * program cannot reopen the file, so this copies and truncates it. The program is suspended only while the last part is
+ * output writer cannot reopen the file, so this copies and truncates it. The program is suspended only while the last part is
  * copied and the file is truncated.
  *
  * @param suspend - runs an action while the program cannot write

@@ -9,16 +9,17 @@ import { reasonOf } from '../../../base/core/reason.ts';
 import { exponentialMs, sleep, sleepInBackground } from '../../../base/waiting/index.ts';
 import type { Exit } from '../restarts/supervision.ts';
 import { whileSuspended } from './suspend.ts';
-import { resolveClaim, launch, NOT_CLAIMED, readClaim, type Launch } from './launch.ts';
+import { resolveClaim, launch, NOT_CLAIMED, readClaim, RUN_VARIABLE, type Launch } from './launch.ts';
+import { isOutputWriter } from './output.ts';
 import { isAlive, findProcessTree, signalAll, type ProcessId } from './processes.ts';
-
-/** The environment variable that names a run's folder. All descendants of the run inherit it. */
-const RUN_VARIABLE = 'QUORATE_RUN';
 
 /** The initial interval for polling processes that send no exit event, in milliseconds. */
 const FIRST_POLL_MS = 5;
 /** The maximum polling interval, in milliseconds. */
 const MAX_POLL_MS = 100;
+
+/** How long the output writer may outlast the program, in milliseconds. An untracked process may hold its pipe open. */
+const DRAIN_MS = 1000;
 
 const UNKNOWN_EXIT: Exit = { code: null, signal: null };
 
@@ -42,9 +43,8 @@ export class Run {
 
   /** Starts a run. Failures after the spawn call are reported by {@link Run.ended}. */
   static start(spec: Launch, clock: Clock, stopMs: number): Run {
-    const env = { ...spec.env, [RUN_VARIABLE]: spec.directory };
     const run = new Run(spec.directory, clock, stopMs);
-    run.#child = launch({ ...spec, env });
+    run.#child = launch(spec);
     run.#child.unref();
     return run;
   }
@@ -101,7 +101,7 @@ export class Run {
     return this.id === null ? [] : findProcessTree(this.id, `${RUN_VARIABLE}=${this.directory}`);
   }
 
-  /** Stops the process and its descendants, first with SIGTERM and then with SIGKILL. */
+  /** Stops the process and its descendants, first with SIGTERM and then with SIGKILL. Then waits for their last output. */
   #terminate(): Promise<void> {
     if (this.#killAt === Infinity) this.#killAt = this.#clock.now() + this.stopMs;
     return (this.#terminating ??= this.#killProcessTree());
@@ -109,6 +109,7 @@ export class Run {
 
   async #killProcessTree(): Promise<void> {
     let sentTerm = false;
+    let drainedAt = Infinity;
     for (let polls = 0; ; polls++) {
       // Read this before listing the processes, or a program that starts in between would be missed.
       const wasStarting = this.#isStarting;
@@ -116,8 +117,12 @@ export class Run {
       const isWaiting: boolean = sentTerm && !mustKill && this.id !== null && isAlive(this.id);
       const processes: ReturnType<typeof findProcessTree> = isWaiting ? [] : this.#processes();
       if (processes.length === 0 && !isWaiting && !wasStarting) return;
-      if (mustKill || !sentTerm) signalAll(processes, mustKill ? 'SIGKILL' : 'SIGTERM');
-      sentTerm ||= processes.length > 0;
+      const own = processes.filter((stat) => !isOutputWriter(stat));
+      if (mustKill || !sentTerm) signalAll(own, mustKill ? 'SIGKILL' : 'SIGTERM');
+      sentTerm ||= own.length > 0;
+      if (own.length > 0 || isWaiting || wasStarting) drainedAt = Infinity;
+      else drainedAt = Math.min(drainedAt, this.#clock.now() + DRAIN_MS);
+      if (this.#clock.now() >= drainedAt) signalAll(processes, 'SIGKILL');
       await sleepInBackground(this.#clock, exponentialMs(FIRST_POLL_MS, polls, MAX_POLL_MS));
     }
   }
