@@ -16,7 +16,7 @@ import { FakeOpenTelemetry } from './fake-opentelemetry.ts';
 
 let telemetry: FakeOpenTelemetry;
 const warnings: string[] = [];
-const onWarning = (message: string): void => void warnings.push(message);
+const log = (_level: string, message: string): void => void warnings.push(message);
 
 beforeEach(() => {
   telemetry = new FakeOpenTelemetry();
@@ -36,7 +36,7 @@ it('exportMetrics reads the current values when OpenTelemetry collects', () => {
     ),
     { part: 'a' },
   );
-  exportMetrics(metrics, telemetry.api, { onWarning });
+  exportMetrics(metrics, telemetry.api, { log });
   times.add(0.5);
   times.add(2);
   telemetry.collect();
@@ -60,13 +60,13 @@ it('callSpans makes the server span a child of the client span, and records both
   };
   const server = rpcServer({
     services: [implement(stock, { reserve })],
-    middleware: [callSpans(telemetry.api, { side: 'server', onWarning })],
+    middleware: [callSpans(telemetry.api, { side: 'server', log })],
   });
   server.listen(network.transport('server'));
   const client = rpcClient({
     transport: network.transport('client'),
     servers: ['server'],
-    middleware: [callSpans(telemetry.api, { side: 'client', onWarning })],
+    middleware: [callSpans(telemetry.api, { side: 'client', log })],
   });
   const calls = client.service(stock);
   expect(await calls.reserve(1)).toBe(1);
@@ -86,8 +86,8 @@ it('callSpans makes the server span a child of the client span, and records both
 describe('OpenTelemetry setup warnings', () => {
   it('warns when no SDK is registered', () => {
     telemetry.register(null);
-    exportMetrics(new Metrics(), telemetry.api, { onWarning });
-    callSpans(telemetry.api, { side: 'client', onWarning });
+    exportMetrics(new Metrics(), telemetry.api, { log });
+    callSpans(telemetry.api, { side: 'client', log });
     expect(warnings).toEqual([
       expect.stringContaining('records no metrics: no SDK'),
       expect.stringContaining('records no trace: no SDK'),
@@ -96,7 +96,7 @@ describe('OpenTelemetry setup warnings', () => {
 
   it('warns when the SDK uses a different copy of `@opentelemetry/api`', () => {
     telemetry.register({});
-    callSpans(telemetry.api, { side: 'client', onWarning });
+    callSpans(telemetry.api, { side: 'client', log });
     expect(warnings).toEqual([expect.stringContaining('another copy of @opentelemetry/api, 1.4.0')]);
   });
 });
@@ -150,7 +150,7 @@ it('exportMetrics reports 0 for a gauge that has vanished, since the SDK would r
     collector(() => 1, [gauge('x_primary', 'X.', (value) => value)]),
     { node: 'a' },
   );
-  exportMetrics(metrics, telemetry.api, { onWarning });
+  exportMetrics(metrics, telemetry.api, { log });
   telemetry.collect();
   remove();
   telemetry.collect();

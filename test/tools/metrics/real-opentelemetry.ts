@@ -17,7 +17,7 @@ export class Traces {
   constructor() {
     new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(this.#exporter)] }).register();
     this.end = channelSpans(api, {
-      onWarning(message) {
+      log(_level, message) {
         throw new Error(message);
       },
     });

@@ -42,15 +42,7 @@ export interface OtelSpan {
 /**
  * Options of the OpenTelemetry functions. If OpenTelemetry will record nothing, `log` gets a warning with the reason.
  */
-export interface OpenTelemetryOptions extends LogOptions {
-  /**
-   * Called with the reason if OpenTelemetry will record nothing: no SDK is registered, or the SDK uses another copy of
-   * `@opentelemetry/api`.
-   *
-   * @deprecated use `log`
-   */
-  readonly onWarning?: (message: string) => void;
-}
+export type OpenTelemetryOptions = LogOptions;
 
 /** The values of OpenTelemetry's `SpanKind`. */
 export const SPAN_KINDS = { internal: 0, server: 1, client: 2, producer: 3, consumer: 4 };
@@ -70,10 +62,7 @@ export function checkOpenTelemetry(
   signal: 'metrics' | 'trace',
   options: OpenTelemetryOptions = {},
 ): OtelApi {
-  const { onWarning = (message: string): void => warn(options, 'no-telemetry', message) } = checkOptions(
-    'options',
-    options,
-  );
+  checkOptions('options', options);
   const api = checkOptions('api', apiPackage, "the package: import * as api from '@opentelemetry/api'") as OtelApi;
   const globalState = (globalThis as Record<symbol, unknown>)[GLOBAL_API_KEY] as
     | Readonly<Record<string, unknown>>
@@ -81,10 +70,16 @@ export function checkOpenTelemetry(
   const registered = globalState?.[signal];
   const provider = signal === 'metrics' ? api.metrics.getMeterProvider() : api.trace.getTracerProvider();
   if (registered === undefined) {
-    onWarning(`OpenTelemetry records no ${signal}: no SDK is registered for it. Start the SDK before this call`);
+    warn(
+      options,
+      'no-telemetry',
+      `OpenTelemetry records no ${signal}: no SDK is registered for it. Start the SDK before this call`,
+    );
   } else if (registered !== provider) {
     const version = String(globalState?.['version']);
-    onWarning(
+    warn(
+      options,
+      'no-telemetry',
       `OpenTelemetry records no ${signal}: the SDK uses another copy of @opentelemetry/api, ${version}. Install one version for both; npm ls @opentelemetry/api shows them`,
     );
   }

@@ -86,7 +86,7 @@ const STEP_SPAN_NAMES = { run: 'step', cancel: 'compensate', confirm: 'confirm' 
  * @throws InvalidOptionError
  */
 export function channelSpans(api: OpenTelemetryApi, options?: OpenTelemetryOptions): () => void {
-  checkOptionKeys('channelSpans', options, 'log onWarning');
+  checkOptionKeys('channelSpans', options, 'log');
   const spans = new SpanFactory(checkOpenTelemetry(api, 'trace', options) as TracingApi);
   const on = <Work extends TracedWork>(name: string, begin: (work: Work) => SpanWrapper | undefined): (() => void) =>
     subscribe(`tracing:quorate:${name}:start`, (work: Work) => {

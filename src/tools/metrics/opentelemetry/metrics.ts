@@ -34,7 +34,7 @@ interface Meter {
  * @throws InvalidOptionError
  */
 export function exportMetrics(metrics: Metrics, api: OpenTelemetryApi, options?: OpenTelemetryOptions): void {
-  checkOptionKeys('exportMetrics', options, 'log onWarning');
+  checkOptionKeys('exportMetrics', options, 'log');
   const meter = checkOpenTelemetry(api, 'metrics', options).metrics.getMeter('quorate') as Meter;
   const instruments = new Map<string, Instrument>();
   const add = (name: string, { type, help: description }: MetricDescriptor): void => {

@@ -42,7 +42,7 @@ interface Meter {
  * @throws InvalidOptionError
  */
 export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): CommonMiddleware {
-  const { side } = checkOptionKeys('callSpans', options, 'side clock log onWarning');
+  const { side } = checkOptionKeys('callSpans', options, 'side clock log');
   const clock = checkClock(options.clock);
   const { context, metrics, propagation, trace } = checkOpenTelemetry(api, 'trace', options);
   const tracer = trace.getTracer('quorate');

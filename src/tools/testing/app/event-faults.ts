@@ -90,8 +90,8 @@ export class EventFaults {
       checkOptions('options', options),
       'definitionFor disturbances timeoutMs waitForRecovery',
     );
-    const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_TIMEOUT_MS, waitForRecovery } = options;
-    checkBoolean('waitForRecovery', waitForRecovery ?? false);
+    const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_TIMEOUT_MS, waitForRecovery = true } = options;
+    checkBoolean('waitForRecovery', waitForRecovery);
     const world = this.#world;
     const onFault = ({ type, members: ids }: Fault): void => {
       // Record only network faults in the trace. Each member records its own crashes, stops and freezes.

@@ -13,7 +13,7 @@ import { onTestTimeout } from './test-timeout.ts';
 export interface ExploreFaultsOptions {
   /**
    * The maximum number of runs with a fault. Each fault point needs two runs: a crash and a freeze. A point at a call
-   * of a {@link fake} needs a third run, in which the call fails. So does a statement with `sqlFaults`.
+   * of a {@link fake} needs a third run, in which the call fails. So does an SQL statement.
    *
    * @defaultValue 60, plus the runs for the points of fakes, statements and checkpoints
    */
@@ -47,9 +47,7 @@ export interface FaultCoverage {
     readonly firstVisits: number;
     /** Those at later visits, such as a second job or request. Raise `maxRuns` to try them. */
     readonly laterVisits: number;
-    /** The failures of SQL statements and commits that need the option `sqlFaults` of {@link openTestApp}. */
-    readonly sqlFaults: number;
-    /** The runs that did not wait for a long lease or backoff. See the option `waitForRecovery` of `withFaults`. */
+    /** The runs that did not wait for a long lease or backoff, because of `waitForRecovery: false`. */
     readonly longRecoveries: number;
   };
 }
@@ -74,8 +72,8 @@ const RANKS: Readonly<Record<PointFault, Partial<Record<FaultPhase, number>>>> =
  * remaining runs inject faults at later visits of the same points, first at those that follow different calls.
  *
  * Delayed jobs and schedules keep running during a long recovery. If that alone makes your scenario fail, as when it
- * expects that a reminder was not sent yet, `exploreFaults` warns and stops waiting for long leases and backoffs.
- * `longRecoveries` counts those runs.
+ * expects that a reminder was not sent yet, `exploreFaults` throws `simulation-failed`. Let the scenario allow for
+ * later work, or pass `waitForRecovery: false` to `withFaults`.
  *
  * Most of the time that `withFaults` waits for a recovery is skipped, and does not count against `timeoutMs`.
  *
@@ -133,7 +131,7 @@ const pointsOf = (visits: readonly Visit[]): Visit[] =>
   visits.filter((visit) => visit.pass === 1 && faultsAt(visit).length > 0);
 
 function coverageOf(
-  { visits, worlds }: RunResult,
+  { visits }: RunResult,
   tried: ReadonlySet<string>,
   runs: number,
   longRecoveries: number,
@@ -145,8 +143,7 @@ function coverageOf(
   const covered = list.filter(({ isCovered }) => isCovered).length;
   const countUntried = (isFirst: boolean): number =>
     rankFaults(visits.filter(({ pass }) => (pass === 1) === isFirst)).filter((fault) => !tried.has(fault)).length;
-  const sqlFaults = new Set(worlds.flatMap(({ faultPoints }) => [...faultPoints.untriedSqlFaults])).size;
-  const untried = { firstVisits: countUntried(true), laterVisits: countUntried(false), sqlFaults, longRecoveries };
+  const untried = { firstVisits: countUntried(true), laterVisits: countUntried(false), longRecoveries };
   const hidden = { enumerable: false };
   return Object.defineProperties(
     { points: list.length, covered, runs, list, untried },

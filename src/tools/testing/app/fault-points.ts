@@ -88,8 +88,6 @@ export class FaultPoints {
    * error with which the call must reject.
    */
   inject: ((point: FaultPoint) => boolean | Error) | undefined;
-  /** The labels of the points whose statement would fail in some run, if the option `sqlFaults` were set. */
-  readonly untriedSqlFaults = new Set<string>();
   readonly #originsByCode = new Map<string, Origin>();
   readonly #context = new AsyncLocalStorage<{
     readonly running: RunningActivity | undefined;

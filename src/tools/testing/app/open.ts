@@ -17,7 +17,7 @@ import { onTestTimeout } from './test-timeout.ts';
 import { AppWorld } from './world.ts';
 import '../../../services/app/embedded/add-job-type.ts';
 
-const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state program database sqlFaults` as const;
+const KEYS = `${MEMBER_KEYS} ${SHARED_KEYS} wallMs onError state program database` as const;
 
 /**
  * Runs an application in several simulated processes that share an in-process database, each with the real SQL engine.
@@ -78,9 +78,8 @@ export function openTestApp<State extends AnyState = AnyState, Result = unknown>
   main?: TestProgram<State, Result>['start'],
 ): Promise<TestApp<State, Result>>;
 export async function openTestApp(rawOptions: object = {}, main?: unknown): Promise<unknown> {
-  const options: TestAppOptions & { readonly database?: object; readonly sqlFaults?: unknown } = rawOptions;
+  const options: TestAppOptions & { readonly database?: object } = rawOptions;
   checkOptionKeys('openTestApp', checkOptions('options', options), KEYS);
-  checkSqlFaults(options);
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
   const program = resolveProgram(options, main as TestProgram['start'] | undefined);
@@ -108,12 +107,6 @@ export async function openTestApp(rawOptions: object = {}, main?: unknown): Prom
     throw error;
   }
   return testApp;
-}
-
-function checkSqlFaults({ sqlFaults = false, database }: { sqlFaults?: unknown; database?: unknown }): void {
-  if (typeof sqlFaults !== 'boolean') throw new InvalidOptionError('sqlFaults', sqlFaults, 'true or false');
-  if (sqlFaults && database === undefined)
-    throw new InvalidOptionError('sqlFaults', sqlFaults, 'left out, unless you also pass the option database');
 }
 
 /** Aborts when the current test times out. With `node:test`, this must be called before the first `await`. */

@@ -49,8 +49,6 @@ export type IsUsualRetry = (kind: string, delayMs: number) => boolean;
 export interface RecoverySettings {
   /** Absent under random faults, which have no run to compare with. */
   readonly isUsualRetry?: IsUsualRetry;
-  /** The default of the option `waitForRecovery`. */
-  readonly waitForRecovery?: boolean;
   /** How much longer `withFaults` waits, even without a fault. */
   readonly extraWaitMs?: number;
 }
@@ -88,7 +86,7 @@ export class Recovery {
   }
 
   /** Starts or ends the tracking of faults. */
-  reset(isActive: boolean, waitForRecovery = this.settings.waitForRecovery ?? false): void {
+  reset(isActive: boolean, waitForRecovery = false): void {
     const now = this.#timeline.clock.now();
     for (const [kind, dueAt] of this.#retryTimes) if (!isActive && dueAt > now) this.pendingRetries.add(kind);
     this.#isActive = isActive;

@@ -1,6 +1,6 @@
 /** Runs the scenario of `exploreFaults`, with one fault or none. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { warn } from '../../../base/core/report.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
 import type { FaultPlan } from './event-faults.ts';
 import type { FaultPoint, PointFault } from './fault-points.ts';
 import { MIN_FAULT_MS, type IsUsualRetry, type RecoverySettings } from './recovery.ts';
@@ -44,7 +44,6 @@ export class ScenarioRunner {
   readonly #scenario: () => unknown;
   readonly #timedOut: AbortSignal;
   #isUsualRetry: IsUsualRetry = () => false;
-  #waitForRecovery = true;
 
   constructor(scenario: () => unknown, timedOut: AbortSignal) {
     this.#scenario = scenario;
@@ -59,7 +58,7 @@ export class ScenarioRunner {
   }
 
   async runWith(fault: string): Promise<RunResult> {
-    return this.#confirm(fault, await this.#run(fault));
+    return this.#confirm(await this.#run(fault));
   }
 
   /** Repeats one run. Whether it waited for a long retry depended on the run without faults, which is then repeated too. */
@@ -70,28 +69,26 @@ export class ScenarioRunner {
       return false;
     };
     const result = await this.#run(fault, { isUsualRetry });
-    if (!hasLongRetry) return this.#confirm(fault, result);
+    if (!hasLongRetry) return this.#confirm(result);
     await this.runFaultless().catch(() => {});
     return this.runWith(fault);
   }
 
   /**
    * Checks that a failure is due to the fault. A scenario that expects later work not to have run fails after any long
-   * wait, so it gets no more of them.
+   * wait.
    */
-  async #confirm(fault: string, result: RunResult): Promise<RunResult> {
+  async #confirm(result: RunResult): Promise<RunResult> {
     const extraWaitMs = Math.max(0, ...result.worlds.map(({ recovery }) => recovery.maxOvertimeMs));
     const isSuspect = result.failure !== undefined && extraWaitMs > 0 && !this.#timedOut.aborted;
     if (!isSuspect || (await this.#run(undefined, { extraWaitMs })).failure === undefined) return unlessFailed(result);
-    this.#waitForRecovery = false;
     const problem = `the scenario fails without a fault if withFaults takes ${Math.round(extraWaitMs / 1000)} s longer`;
     const remedy = 'let it allow for later work, or pass waitForRecovery: false to withFaults';
-    warn({}, 'unsafe-setting', `${problem}, so long leases and backoffs are not tested; ${remedy}`);
-    return unlessFailed(await this.#run(fault));
+    throw new QuorateError('simulation-failed', `${problem}; ${remedy}`, { cause: result.failure!.error });
   }
 
   #run(fault: string | undefined, settings: RecoverySettings = {}): Promise<RunResult> {
-    const recovery = { isUsualRetry: this.#isUsualRetry, waitForRecovery: this.#waitForRecovery, ...settings };
+    const recovery = { isUsualRetry: this.#isUsualRetry, ...settings };
     return runOnce(this.#scenario, fault, this.#timedOut, recovery);
   }
 }

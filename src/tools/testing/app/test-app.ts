@@ -50,9 +50,10 @@ export interface AppFaultOptions extends Pick<FaultOptions, 'definitionFor'> {
   readonly timeoutMs?: number;
   /**
    * Whether a freeze outlasts the process's leases, and `withFaults` waits for the takeovers and retries that a fault
-   * causes. Delayed jobs and schedules run meanwhile. Without it, a freeze lasts 25 s.
+   * causes. Delayed jobs and schedules run meanwhile. With `false`, a freeze lasts 25 s, and later work may
+   * be unfinished: use that only in a scenario which expects that a delayed job has not run yet.
    *
-   * @defaultValue `false`; within {@link exploreFaults} `true`, unless the wait alone makes the scenario fail
+   * @defaultValue true
    */
   readonly waitForRecovery?: boolean;
 }

@@ -7,7 +7,6 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { nextRandom, seedRandom } from '../../../base/core/random.ts';
 import { isError } from '../../../base/core/reason.ts';
-import { warn } from '../../../base/core/report.ts';
 import type { ClusterModel } from '../cluster-model.ts';
 import { show } from '../compare.ts';
 import { nemesis, type NemesisWeights, type TimedFault } from './faults.ts';
@@ -188,7 +187,7 @@ function resolveOptions(options: SimulateOptions): Settings {
   );
   for (const [name, rules] of data) {
     if ((name === 'eventually' || name === 'properties') && rules !== undefined)
-      warn({}, 'invalid-option', `simulate does not check ${name}; use always or healed, or run exploreMachines`);
+      throw new InvalidOptionError(name, rules, 'left out, since only exploreMachines checks it; use always or healed');
   }
   const nonNegative = { min: 0, integer: false };
   const nodes = checkList('nodes', options.nodes, 'node ids');

@@ -28,7 +28,7 @@ it('`exploreFaults` tries a 16th request of another kind before the repeats of t
 it('`untried` counts the faults at later visits, and is not enumerable', async () => {
   const result = await exploreFaults(() => shop('UPDATE carts SET paid = 1'), { maxRuns: 10 });
   expect(result).toEqual({ points: 6, covered: 6, runs: 10 });
-  expect(result.untried).toEqual({ firstVisits: 0, laterVisits: 150, sqlFaults: 3, longRecoveries: 0 });
+  expect(result.untried).toEqual({ firstVisits: 0, laterVisits: 150, longRecoveries: 0 });
 });
 
 it.each([
@@ -75,10 +75,3 @@ it("a crash at a write of quorate's own names the handler that it interrupts", a
     /\nWhere: after .*\n {2}in the handler of the tasks t, from .*coverage.test.ts/,
   );
 });
-
-it.each([{ sqlFaults: true }, { database, sqlFaults: 1 }])(
-  '`openTestApp` refuses a wrong `sqlFaults` (%#)',
-  async (options) => {
-    await expect(openTestApp(options as never)).rejects.toThrow(/^sqlFaults is /);
-  },
-);

@@ -4,7 +4,6 @@ import { exploreFaults, fake, openTestApp, type DatabaseTestApp } from 'quorate/
 import { RetryLaterError } from 'quorate/jobs';
 import { BranchFence, HalfMessages, Outbox } from 'quorate/transaction';
 import { describe, expect, it } from 'vitest';
-import { catchWarnings } from '../../../support/warnings.ts';
 
 const HOUR = 3_600_000;
 const database = new DatabaseSync(':memory:');
@@ -13,11 +12,7 @@ type App = Pick<ReturnType<DatabaseTestApp['client']>, 'jobs' | 'database'>;
 type Send = () => Promise<void>;
 
 /** Runs a job of the queue `q` under faults, and expects that a job delayed by ten minutes has not run. */
-async function expectShortWait(
-  start: (app: App, send: Send) => unknown,
-  seed = 1,
-  options: object = { waitForRecovery: true },
-) {
+async function expectShortWait(start: (app: App, send: Send) => unknown, seed = 1, options: object = {}) {
   const send = fake('send', async () => {});
   let hasReminded = false;
   await using world = await openTestApp({ database, seed, onError() {} }, async (app) => {
@@ -86,7 +81,7 @@ it.each([
 ])('a committed half message is sent after a %s', async (fault) => {
   async function scenario() {
     let isSent = false;
-    await using world = await openTestApp({ database, members: 1, sqlFaults: true }, async (app) => {
+    await using world = await openTestApp({ database, members: 1 }, async (app) => {
       const { half, outbox } = await openHalfMessages(app);
       half.check({ log() {} });
       outbox.relay(() => void (isSent = true), { log() {} });
@@ -107,9 +102,7 @@ it('after a crash, `withFaults` waits for the retry of a job that timed out', as
       if ((attempts = attempt) === 1) throw new DOMException('too slow', 'TimeoutError');
     }),
   );
-  await world.withFaults(() => world.crash('c').then(() => world.client().jobs.queue('q').add(1)), {
-    waitForRecovery: true,
-  });
+  await world.withFaults(() => world.crash('c').then(() => world.client().jobs.queue('q').add(1)));
   expect(attempts).toBeGreaterThan(1);
 });
 
@@ -144,20 +137,22 @@ it('no fault is injected in a recovery that lasts beyond two minutes after the w
 describe('a scenario that expects a delayed job not to have run', () => {
   const start = (app: App, send: Send) => app.jobs.queue('q').work(() => send(), { ttlMs: HOUR });
 
-  it('passes `exploreFaults` with a warning, and the long recoveries count as untried', async () => {
-    const warnings = catchWarnings();
-    const { points, covered, untried } = await exploreFaults(() => expectShortWait(start, 1, {}));
+  it('makes `exploreFaults` name the wait as the cause', async () => {
+    await expect(replay('crash', start)).rejects.toMatchObject({
+      code: 'simulation-failed',
+      message: expect.stringContaining('pass waitForRecovery: false'),
+    });
+  });
+
+  it('passes `exploreFaults` with `waitForRecovery: false`, and the long recoveries count as untried', async () => {
+    const { points, covered, untried } = await exploreFaults(() =>
+      expectShortWait(start, 1, { waitForRecovery: false }),
+    );
     expect(covered).toBe(points);
     expect(untried!.longRecoveries).toBeGreaterThan(0);
-    expect(warnings).toMatchObject([{ message: expect.stringContaining('long leases and backoffs are not tested') }]);
   });
 
-  it('fails with `waitForRecovery`', async () => {
-    catchWarnings();
-    await expect(replay('crash', start)).rejects.toThrow('expected true to be false');
-  });
-
-  it('passes under random faults', async () => {
-    for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) await expectShortWait(start, seed, {});
+  it('passes under random faults with `waitForRecovery: false`', async () => {
+    for (const seed of [1, 2, 3, 4, 5, 6, 7, 8]) await expectShortWait(start, seed, { waitForRecovery: false });
   });
 });

@@ -80,7 +80,7 @@ describe.each(['crash', 'rejection'])('after a %s, with a lease and a backoff of
       });
       const client = world.client();
       await client.jobs.queue('later').add(1, { delayMs: 3 * HOUR });
-      await world.withFaults(() => part.add(client), { waitForRecovery: true });
+      await world.withFaults(() => part.add(client));
       expect(done).toEqual(['sent']);
     }
     await exploreFaults(scenario, { replay: `${fault} at ${part.code}: before send #1` });
@@ -143,7 +143,7 @@ it('`withFaults` waits neither for an unused lease, nor for a retry that is also
         .client()
         .jobs.queue('later')
         .add(1, { delayMs: HOUR / 4 });
-      await world.withFaults(() => world.client().jobs.queue('q').add(1), { waitForRecovery: true });
+      await world.withFaults(() => world.client().jobs.queue('q').add(1));
       expect(attempts).toBeLessThanOrEqual(2);
     },
     { maxRuns: 4 },
@@ -196,16 +196,26 @@ it('random faults with long leases repeat with the seed', async () => {
   async function run() {
     const sent = new Set<unknown>();
     const send = fake('send', async (id: unknown) => void sent.add(id));
-    const options = { database, members: 3, seed: 2, sqlFaults: true, onError() {} };
+    const options = { database, members: 3, seed: 2, onError() {} };
     await using world = await open(
       (app) => app.jobs.queue('q', backoff).work(({ input }) => send(input), { ttlMs: HOUR }),
       options,
     );
-    await world.withFaults(() => Promise.all([1, 2, 3].map((input) => world.client().jobs.queue('q').add(input))), {
-      waitForRecovery: true,
-    });
+    await world.withFaults(() => Promise.all([1, 2, 3].map((input) => world.client().jobs.queue('q').add(input))));
     expect(sent.size).toBe(3);
     return world.trace;
   }
   expect(await run()).toBe(await run());
+});
+
+it.each([1, 2, 3, 4, 5, 6])('random faults wait for a lease of two minutes by default (seed %i)', async (seed) => {
+  const sent = new Set<string>();
+  const send = fake('send', async (id: string) => void sent.add(id));
+  await using world = await openTestApp({ database, seed, onError() {} }, (app) =>
+    app.jobs.queue('q').work((job) => send(job.id), { ttlMs: 120_000 }),
+  );
+  await world.withFaults(async () => {
+    for (let i = 0; i < 5; i++) await world.client().jobs.queue('q').add(i);
+  });
+  expect(sent.size).toBe(5);
 });

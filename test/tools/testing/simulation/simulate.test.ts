@@ -9,7 +9,6 @@ import {
   type SimulateOptions,
   type TimedFault,
 } from '../../../../src/entries/testing.ts';
-import { catchWarnings } from '../../../support/warnings.ts';
 
 type Options = SimulateOptions & ClusterModel<never, bigint, never, bigint, { restored: bigint[] }>;
 
@@ -100,12 +99,8 @@ it('`simulate` reports the events before a failure, even if they contain a bigin
 });
 
 it.each([{ eventually: { never: () => false } }, { properties: [always('never', () => false)] }])(
-  '`simulate` warns that it does not check the explorer-only properties %j',
+  '`simulate` refuses the explorer-only properties %j',
   (rules) => {
-    const warnings = catchWarnings();
-    simulate({ ...model, ...rules });
-    expect(warnings).toMatchObject([
-      { message: expect.stringContaining(`not check ${Object.keys(rules).join()}`) as string },
-    ]);
+    expect(() => simulate({ ...model, ...rules })).toThrow('only exploreMachines checks it');
   },
 );

@@ -143,17 +143,15 @@ export class TestConnection extends EventEmitter {
     return result;
   }
 
-  /** Offers a point with the given faults. `failure` is one more, if the option `sqlFaults` is set. */
+  /** Offers a point with the given faults. `failure` is one more, which fails the statement. */
   async #reach(
     point: FaultPoint,
     faults: PointFault[],
     failure: PointFault | undefined,
     kind: StatementKind,
   ): Promise<void> {
-    const { faultPoints, settings, test } = this.owner.world;
-    if (failure !== undefined && Reflect.get(settings.options, 'sqlFaults') === true) faults.push(failure);
-    else if (failure !== undefined && faultPoints.inject && this.owner !== test)
-      faultPoints.untriedSqlFaults.add(point.label);
+    const { faultPoints } = this.owner.world;
+    if (failure !== undefined) faults.push(failure);
     if (faults.length === 0) return;
     await faultPoints.reach({ ...point, faults: () => faults })?.catch((cause: unknown) => {
       throw this.#fail(failure!, kind, cause);

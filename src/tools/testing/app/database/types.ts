@@ -54,15 +54,13 @@ export interface DatabaseTestAppOptions<Result = unknown> extends Omit<TestAppOp
    * A migrated in-process database, which stays open. PGlite also needs the package `pg`. Closing the test app restores
    * the rows and sequences that it found, so add the rows of one test after opening it.
    *
+   * Faults also make your statements and commits fail, or take effect and lose their response. A lost connection rolls
+   * back its open transaction.
+   *
    * Rows that you add before `openTestApp` stay, and their default timestamps come from the real clock. Several tests
    * can share one database, one after another.
    */
   readonly database: PgliteHandle | TestSqliteHandle;
-  /**
-   * Whether faults also make your statements and commits fail, or take effect and lose their response. A lost connection
-   * rolls back its open transaction. @defaultValue false
-   */
-  readonly sqlFaults?: boolean;
   /** Creates the program each time a process starts. @defaultValue `main` */
   readonly program?: (host: DatabaseTestHost) => DatabaseTestProgram<Result>;
 }

@@ -16,8 +16,8 @@ export function sqlFaultCases(database: DatabaseTestAppOptions['database']): voi
   const isSqlite = 'prepare' in database;
 
   /** Sends statements on one connection. Returns how each ended, and the rows that remain. */
-  async function send(texts: readonly string[], sqlFaults = true) {
-    await using world = await openTestApp({ database, members: 1, sqlFaults }, (_, { pool }) => pool);
+  async function send(texts: readonly string[]) {
+    await using world = await openTestApp({ database, members: 1 }, (_, { pool }) => pool);
     const outcomes: string[] = [];
     const request = () =>
       world.runOn('a', async (_, pool) => {
@@ -62,7 +62,7 @@ export function sqlFaultCases(database: DatabaseTestAppOptions['database']): voi
   it('a failed connection frees the database before its release, and emits `error` if it is lost', async () => {
     async function scenario() {
       const codes: string[] = [];
-      await using world = await openTestApp({ database, members: 1, sqlFaults: true }, (_, { pool }) => pool);
+      await using world = await openTestApp({ database, members: 1 }, (_, { pool }) => pool);
       const request = () =>
         world.runOn('a', async (_, pool) => {
           const client = await pool.connect();
@@ -92,12 +92,6 @@ export function sqlFaultCases(database: DatabaseTestAppOptions['database']): voi
       outcomes: [rejection],
       items: [],
     });
-  });
-
-  it('without `sqlFaults`, the result counts the failures that were not tried', async () => {
-    const result = await exploreFaults(() => send([insert('tea'), 'SELECT id FROM orders'], false), { maxRuns: 1 });
-    expect(result).toEqual({ points: 5, covered: 0, runs: 1 });
-    expect(result.untried).toEqual({ firstVisits: 9, laterVisits: 0, sqlFaults: 3, longRecoveries: 0 });
   });
 
   it('a failure names the line that awaits a query builder', async () => {
