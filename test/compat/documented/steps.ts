@@ -7,6 +7,7 @@ import type { Steps } from './apply-steps.ts';
  */
 export const STEPS: Steps = {
   'Delete removed options': [
+    { programs: ['guide/app-testing#1'], replace: ', sqlFaults: true', by: '' },
     { programs: ['guide/balancer#2'], replace: ', { drawByWeight: true }', by: '' },
     { programs: ['guide/balancer#7'], replace: ', shuffle: true', by: '' },
     { programs: ['guide/cache#2'], replace: /^.*staleIfTimeout.*\n/gm, by: '' },

@@ -54,6 +54,7 @@ describe('store URLs', () => {
     ['etcd://127.0.0.1:1?tls=yes', 'must be true'],
     ['etcd://127.0.0.1:1?key-file=/no/such/file', 'key-file in --store cannot be read'],
     ['consul://me:hidden@127.0.0.1:1', 'token-file'],
+    ['zookeeper://127.0.0.1:1/shop', '?prefix=/shop'],
     ['constructor://127.0.0.1:1?token=hidden', 'must begin with'],
     ['etdc://127.0.0.1:1?password=a@hidden', 'found etdc://'],
     ['me:hidden', 'found none of them'],

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { inspect } from '../../../src/entries/inspect.ts';
 import { type ProgramOptions } from '../../../src/entries/supervisor.ts';
-import { Agents, countProcesses, nextEvent, outputOf, shell, statusOf } from './agents.ts';
+import { Agents, countProcesses, nextEvent, outputOf, shell, statusOf, WRITER_PROCESSES } from './agents.ts';
 
 const agents = new Agents();
 const SLEEP = 'exec sleep 1000';
@@ -119,7 +119,7 @@ describe('an agent', () => {
     const agent = await agents.open({ programs: { a: { command: shell('sleep 1000 & sleep 1000') } } });
     await agent.ready();
     const { run } = statusOf(agent, 'a');
-    await expect.poll(() => countProcesses(run!)).toBe(3);
+    await expect.poll(() => countProcesses(run!)).toBe(3 + WRITER_PROCESSES);
     await agent.close();
     expect(countProcesses(run!)).toBe(0);
   });

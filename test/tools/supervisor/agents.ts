@@ -68,6 +68,9 @@ export function outputOf(run: string): string {
   return readFileSync(join(run, 'output'), 'utf8');
 }
 
+/** The processes that write a run's output to its file. */
+export const WRITER_PROCESSES = 2;
+
 /** Counts the processes of a run that are still alive. */
 export function countProcesses(run: string): number {
   const [boot = '', pid, ...fields] = readFileSync(join(run, 'process'), 'utf8').split(' ');

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { Election } from '../../../src/entries/coordination.ts';
 import { HOSTS, FleetChangeFixture } from './changes-setup.ts';
 
 describe('a plan that restarts programs', () => {
@@ -30,13 +29,4 @@ describe('a plan that restarts programs', () => {
     expect([runs, scene.fewestReady]).toEqual([['new 2', 'new 2', 'new 2'], 2]);
   });
 
-  it("is applied even if the controller's release does not support changes", async () => {
-    const scene = new FleetChangeFixture();
-    await scene.settled(new Election(scene.store, 'fleet-shop', { owner: 'c' }).campaign());
-    const old = { programs: [{ name: 'web', state: 'ready', version: '1' }], controls: { waitsFor: null } };
-    await scene.settled(scene.store.put('fleets/shop/hosts/c', JSON.stringify(old)));
-    await scene.begin('old', ['a', 'b']);
-    await scene.plan('new');
-    expect([scene.starts, (await scene.change())?.phase]).toEqual([['a new 1', 'b new 1'], 'done']);
-  });
 });

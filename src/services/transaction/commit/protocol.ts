@@ -24,7 +24,7 @@ export type CommitCommand =
   | { readonly type: 'ended'; readonly transaction: string; readonly heuristic: HeuristicOutcome | null }
   /** The decision log has this decision, which may differ from the one that was proposed. */
   | (DecisionRecord & { readonly type: 'recorded' })
-  /** The answer to `undecidable`: the operator's choice replaces the lost decision. @internal */
+  /** The operator's choice replaces a decision that was lost with a journal. Only the built-in protocols get this. */
   | { readonly type: 'settled'; readonly transaction: string; readonly decision: CommitDecision }
   /** The local participant had this transaction prepared when the node opened. Comes before all other inputs. */
   | { readonly type: 'found'; readonly transaction: string };

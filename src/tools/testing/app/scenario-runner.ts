@@ -82,6 +82,7 @@ export class ScenarioRunner {
     const extraWaitMs = Math.max(0, ...result.worlds.map(({ recovery }) => recovery.maxOvertimeMs));
     const isSuspect = result.failure !== undefined && extraWaitMs > 0 && !this.#timedOut.aborted;
     if (!isSuspect || (await this.#run(undefined, { extraWaitMs })).failure === undefined) return unlessFailed(result);
+    if ((await this.#run(undefined)).failure !== undefined) return unlessFailed(result); // a replay has not tried this
     const problem = `the scenario fails without a fault if withFaults takes ${Math.round(extraWaitMs / 1000)} s longer`;
     const remedy = 'let it allow for later work, or pass waitForRecovery: false to withFaults';
     throw new QuorateError('simulation-failed', `${problem}; ${remedy}`, { cause: result.failure!.error });

@@ -243,6 +243,7 @@ const CHECKS = {
   async commit(one, other) {
     const protocols = [
       (commit) => commit.twoPhaseCommit({ prepareTimeoutMs: timeoutMs }),
+      (commit) => commit.threePhaseCommit({ prepareTimeoutMs: timeoutMs }),
       (commit) => commit.paxosCommit({ acceptors: ['b'], prepareTimeoutMs: timeoutMs, leaderTimeoutMs: 2 * timeoutMs }),
     ];
     for (const protocolOf of protocols) {

@@ -154,8 +154,8 @@ export const commitMutants: readonly Mutant[] = [
     name: 'forgets a commit when another coordinator reports it as settled',
     suite: 'test/services/transaction/commit/machine.test.ts',
     file: 'services/transaction/commit/two-phase/participant.ts',
-    find: ' && entry.coordinator === from',
-    replace: '',
+    find: '!entry.isEnding && entry.coordinator === from',
+    replace: '!entry.isEnding',
   },
   {
     name: 'the decision log commits before the vote of the coordinator is durable',

@@ -20,15 +20,15 @@ async function shop(lastStatement: string) {
 }
 
 it('`exploreFaults` tries a 16th request of another kind before the repeats of the first', async () => {
-  await expect(exploreFaults(() => shop('UPDATE carts SET paid = paid + 1'), { maxRuns: 12 })).rejects.toThrow(
+  await expect(exploreFaults(() => shop('UPDATE carts SET paid = paid + 1'), { maxRuns: 18 })).rejects.toThrow(
     'crash at a request: after COMMIT #16',
   );
 });
 
 it('`untried` counts the faults at later visits, and is not enumerable', async () => {
-  const result = await exploreFaults(() => shop('UPDATE carts SET paid = 1'), { maxRuns: 10 });
-  expect(result).toEqual({ points: 6, covered: 6, runs: 10 });
-  expect(result.untried).toEqual({ firstVisits: 0, laterVisits: 150, longRecoveries: 0 });
+  const result = await exploreFaults(() => shop('UPDATE carts SET paid = 1'), { maxRuns: 13 });
+  expect(result).toEqual({ points: 6, covered: 6, runs: 13 });
+  expect(result.untried).toEqual({ firstVisits: 0, laterVisits: 195, longRecoveries: 0 });
 });
 
 it.each([
