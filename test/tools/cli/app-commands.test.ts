@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
 import { resolveEngineLocation } from '../../../src/tools/cli/engines.ts';
 import { findGroup } from '../../../src/tools/cli/store/groups.ts';

@@ -28,5 +28,4 @@ describe('a plan that restarts programs', () => {
     const runs = [...scene.runs.values()].map(({ options, version }) => `${options.command[1]} ${version}`);
     expect([runs, scene.fewestReady]).toEqual([['new 2', 'new 2', 'new 2'], 2]);
   });
-
 });

@@ -6,7 +6,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { sleepInBackground } from '../../../base/waiting/index.ts';
+import { exponentialMs, sleepInBackground } from '../../../base/waiting/index.ts';
 import type { CommitDecision } from './participant.ts';
 
 /** A node's knowledge of a transaction. `pending`: ask again. `unknown`: the node has no record of it. */
@@ -45,7 +45,7 @@ async function pollForDecision(search: OutcomeSearch, node: NodeId): Promise<Com
     const known = await search.ask(node).catch(() => 'pending' as const);
     if (known === 'unknown') break;
     if (known !== 'pending') return known;
-    await sleepInBackground(clock, Math.min(FIRST_POLL_MS * 2 ** polls, MAX_POLL_MS), signal);
+    await sleepInBackground(clock, exponentialMs(FIRST_POLL_MS, polls, MAX_POLL_MS), signal);
   }
   throw new Error(`${node} has reported no decision`);
 }
