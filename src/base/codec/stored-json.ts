@@ -79,12 +79,18 @@ function timesIn(value: unknown): Set<number> {
  * @param options - without `isTyped`, only a value that would lose data is refused
  * @throws QuorateError with code `not-encodable`
  */
-export function checkStorable(what: string, value: unknown, options: { readonly isTyped?: boolean; readonly outcome?: Outcome } = {}): void {
+export function checkStorable(
+  what: string,
+  value: unknown,
+  options: { readonly isTyped?: boolean; readonly outcome?: Outcome } = {},
+): void {
   const { isTyped = true, outcome = 'failed' } = options;
   const change = findJsonChange(value, isTyped, true);
   if (change === undefined) return;
   const where = change.path === '' ? '' : ` (at ${change.path.replace(/^\./, '')})`;
-  throw new QuorateError('not-encodable', `${what} has ${change.problem}${where}; convert it to plain data`, { outcome });
+  throw new QuorateError('not-encodable', `${what} has ${change.problem}${where}; convert it to plain data`, {
+    outcome,
+  });
 }
 
 /**

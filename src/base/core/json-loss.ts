@@ -1,26 +1,5 @@
-/** Encodes users' values as JSON. Refuses the parts that JSON loses, and warns of those whose type it changes. */
+/** Finds the parts of a value that JSON loses, or brings back with another type. */
 import { isDate } from './date.ts';
-import { QuorateError } from './errors.ts';
-import { warnerOf, type WarningOwner } from './report.ts';
-
-/** Where a value is stored, and how it is read. */
-export interface JsonTarget {
-  /** Names the value in messages. A warning is logged once for each label and kind of change. */
-  readonly label: string;
-  /** Tells equal labels apart, such as the name of a saga. */
-  readonly scope?: string;
-  readonly owner: WarningOwner;
-  /**
-   * Whether the reader gets the writer's type. If the reader gets `unknown`, or a schema restores the value, then a
-   * conversion such as that of a `Date` contradicts no type, and causes no warning.
-   */
-  readonly isTyped: boolean;
-  /**
-   * Whether the value is the result of work that has already run. A refusal would repeat or abort that work, although
-   * nobody may read the result, so lost data causes only a warning.
-   */
-  readonly isResult?: boolean;
-}
 
 /** A part of a value that comes back from JSON changed. */
 interface Change {
@@ -29,34 +8,9 @@ interface Change {
 }
 
 /**
- * Encodes a user's value for storage, and warns if a part will come back with another type.
+ * Finds the first part that JSON changes. The value must not be circular.
  *
- * @param stringify - writes the JSON, and throws for the values that the API refuses, including circular ones
- * @throws QuorateError with code `not-encodable` if JSON loses data
- */
-export function encodeJson<Text>(value: unknown, target: JsonTarget, stringify: (value: unknown) => Text): Text {
-  const text = stringify(value);
-  checkJsonChange(value, target);
-  return text;
-}
-
-function checkJsonChange(value: unknown, { label, scope = '', owner, isTyped, isResult }: JsonTarget): void {
-  const first = findJsonChange(value, isTyped);
-  if (first === undefined) return;
-  const loss = findJsonChange(value, false); // a harmless `Date` must not hide lost data
-  if (loss !== undefined && isResult !== true) throw new QuorateError('not-encodable', describeChange(label, loss));
-  const change = loss ?? first;
-  warnerOf(owner)(`${scope} ${label} ${change.problem}`, 'not-encodable', () => describeChange(label, change));
-}
-
-function describeChange(label: string, { problem, path }: Change): string {
-  const where = path === '' ? '' : ` (at ${path.replace(/^\./, '')})`;
-  return `${label} has ${problem}${where}; convert it to plain data`;
-}
-
-/**
- * Finds the first part that JSON changes. The value must not be circular. See {@link JsonTarget.isTyped}.
- *
+ * @param isTyped - whether the reader expects the writer's type; otherwise only lost data counts
  * @param keepsDates - whether the reader restores a `Date`
  */
 export function findJsonChange(value: unknown, isTyped: boolean, keepsDates = false): Change | undefined {

@@ -14,9 +14,4 @@ export type {
 export { exploreFaults, type ExploreFaultsOptions, type FaultCoverage } from '../../tools/testing/app/explore.ts';
 export { fake } from '../../tools/testing/app/fake.ts';
 export { openTestApp } from '../../tools/testing/app/open.ts';
-export type {
-  AppFaultOptions,
-  TestApp,
-  TestAppOptions,
-  TestHost,
-} from '../../tools/testing/app/test-app.ts';
+export type { AppFaultOptions, TestApp, TestAppOptions, TestHost } from '../../tools/testing/app/test-app.ts';

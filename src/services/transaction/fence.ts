@@ -3,16 +3,17 @@
  * first inserts the row of the operation that it undoes, which blocks that operation. The `inserted_by` column tells
  * the two cases apart.
  */
-import { checkStorable, parseStored, stringifyStored } from '../../base/codec/stored-json.ts';
+import { parseStored, stringifyStored } from '../../base/codec/stored-json.ts';
+import { mapInstances } from '../../base/codec/value-types.ts';
+import { tryOrUndefined } from '../../base/core/callback-results.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import type { Database } from '../../io/sql/database.ts';
 import { classifySqlError } from '../../io/sql/errors.ts';
 import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.ts';
 import type { Statement } from '../../io/sql/statement.ts';
 import { checkName, inAppSchema, OWN_SCHEMA, SqlTable, readTableOption } from '../../io/sql/table.ts';
-import { checkJsonWithBigints } from '../../traffic/rpc/json.ts';
-import { storedValue, valueOf, type StoredValue } from './stored-value.ts';
+import { encodeValue, valueOf, type StoredValue } from './stored-value.ts';
 
 /**
  * Identifies an operation of a branch, which the fence lets happen at most once. Each name has at most 128 characters.
@@ -132,9 +133,9 @@ export class BranchFence {
    * happened.
    *
    * @param work - does the work, using the function that it gets to run statements. Its result is stored as JSON, with
-   * any dates and bigints, and repeated calls return that result
+   * any dates and bigints, and repeated calls return that result. An instance of a class comes back as its JSON
    * @throws whatever `work` throws
-   * @throws QuorateError with code `not-encodable` if JSON would empty or change the result. The work is rolled back
+   * @throws QuorateError with code `not-encodable` if JSON would lose data of the result, such as a `Map` or bytes. The work is rolled back
    * @throws InvalidOptionError; QuorateError with code `missing-table` if the fence's table does not exist; the same
    * errors as {@link Database.transaction}
    */
@@ -288,16 +289,15 @@ function decodeResult(text: string): unknown {
   return valueOf(JSON.parse(text.slice(WITH_BIGINTS.length)) as StoredValue);
 }
 
-/** @throws QuorateError with code `not-encodable` if a repeated call would get a different value */
+/** @throws QuorateError with code `not-encodable` if JSON would lose data */
 function encodeResult(result: unknown): string | null {
   if (result === undefined) return null;
-  checkJsonWithBigints({ result });
-  checkStorable('the result of the work', result);
-  try {
-    return stringifyStored(result);
-  } catch {
-    return WITH_BIGINTS + JSON.stringify(storedValue(result, true));
-  }
+  const withBigints = encodeValue('the result of the work', result, { isTyped: false, outcome: 'failed' });
+  mapInstances([result], (part) => {
+    if (!ArrayBuffer.isView(part)) return part;
+    throw new QuorateError('not-encodable', 'the result of the work has bytes; return them as a base64 string');
+  });
+  return tryOrUndefined(() => stringifyStored(result)) ?? WITH_BIGINTS + withBigints;
 }
 
 type RowKey = readonly [transaction: string, branch: string, operation: string];

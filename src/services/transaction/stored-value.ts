@@ -1,5 +1,8 @@
+import { checkStorable } from '../../base/codec/stored-json.ts';
 import { tryOrUndefined } from '../../base/core/callback-results.ts';
 import { isDate } from '../../base/core/date.ts';
+import { QuorateError, type Outcome } from '../../base/core/errors.ts';
+import { reasonOf } from '../../base/core/reason.ts';
 import { dateAt } from '../../base/core/system.ts';
 
 /** The keys that lead from a value to one of its parts. */
@@ -21,6 +24,24 @@ type Holder = Record<string, unknown>;
 export function stringifyValue(value: unknown): string {
   const text = tryOrUndefined(() => JSON.stringify({ value })); // several times as fast as with a replacer
   return text === undefined || text.includes('Z"') ? JSON.stringify(storedValue(value)) : text;
+}
+
+/**
+ * Like {@link stringifyValue}, for a user's value.
+ *
+ * @param options - without `isTyped`, an instance of a class is stored as its JSON
+ * @throws QuorateError with code `not-encodable` if JSON would lose data, or a type that the reader expects
+ */
+export function encodeValue(what: string, value: unknown, options: { isTyped: boolean; outcome: Outcome }): string {
+  let json: string;
+  try {
+    json = stringifyValue(value);
+  } catch (cause) {
+    const message = `${what} cannot be stored: ${reasonOf(cause)}; use plain data`;
+    throw new QuorateError('not-encodable', message, { cause, outcome: options.outcome });
+  }
+  checkStorable(what, value, options);
+  return json;
 }
 
 /** The JSON of a {@link StoredValue} for comparisons. Stored format: up to 1.1.0, it had no list of dates. */

@@ -37,8 +37,7 @@ export interface Inspection extends AsyncDisposable {
  *
  * A saga stores the order of its steps, but not their times. A step's error appears once the saga has been released for
  * a later retry, and so does its stack. The page says _running_, _waiting_ or _retrying_ for the states `open` and
- * `committing`, _compensating_ for `aborting`, and _completed_ for `committed`. A custom `TransactionStore` lists only
- * unfinished sagas, up to 1,000.
+ * `committing`, _compensating_ for `aborting`, and _completed_ for `committed`.
  *
  * `/views/PART/find?id=ID` returns `matches`: the items whose id or key contains `ID` between separators. `unsearched`
  * lists what the search left out, and `isComplete` is whether that list is empty. `/views/PART/match` reads one match

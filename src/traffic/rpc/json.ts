@@ -75,19 +75,13 @@ export function toJsonText(value: unknown): string {
   return stringify(value);
 }
 
-/** Refuses what {@link toJsonText} refuses, except bigints. @throws NotEncodableError */
-export function checkJsonWithBigints(value: unknown): void {
-  stringify(value, true);
-}
-
 type Holder = Readonly<Record<string, unknown>>;
 
 /** Like `JSON.stringify`, but throws for values that JSON cannot represent. */
-function stringify(root: unknown, skipsBigints = false): string {
+function stringify(root: unknown): string {
   let problem: string | undefined;
   try {
     const text = JSON.stringify(root ?? null, function (this: Holder, key, value: unknown) {
-      if (skipsBigints && typeof value === 'bigint') return null;
       problem = problemOf(this, key, value);
       if (problem !== undefined) throw new TypeError(problem);
       return value;

@@ -1,12 +1,5 @@
-import { expect, it, vi } from 'vitest';
-import { encodeJson } from '../../../src/base/core/json-loss.ts';
-
-function warningsOf(values: readonly unknown[], isTyped: boolean): unknown[] {
-  const log = vi.fn();
-  const target = { label: 'the job', owner: { log }, isTyped };
-  for (const value of values) expect(encodeJson(value, target, JSON.stringify)).toBe(JSON.stringify(value));
-  return log.mock.calls.map(([, message]: unknown[]) => message);
-}
+import { expect, it } from 'vitest';
+import { findJsonChange } from '../../../src/base/core/json-loss.ts';
 
 it.each([
   new Set([1]),
@@ -17,10 +10,9 @@ it.each([
   Promise.resolve(),
   new ArrayBuffer(1),
   Object.assign(Object.create(null), { max: Infinity }),
-])('a value that contains %o is refused for every reader, even after a harmless conversion', (part) => {
-  const refusal = { code: 'not-encodable', message: expect.stringContaining('(at [1].part') };
+])('a value that contains %o loses data for every reader', (part) => {
   for (const isTyped of [true, false])
-    expect(() => warningsOf([[new Date(0), { part }]], isTyped)).toThrow(expect.objectContaining(refusal));
+    expect(findJsonChange([new Date(0), { part }], isTyped, true)?.path).toContain('[1].part');
 });
 
 it.each([
@@ -42,29 +34,16 @@ it.each([
     0,
     0,
   ],
-])('a value that contains %o causes %i warning(s) for a typed reader, and %i for another', (part, typed, untyped) => {
+])('a value that contains %o has %i change(s) for a typed reader, and %i for another', (part, typed, untyped) => {
   const value = ['first', { part }, 'more'];
-  expect([true, false].map((isTyped) => warningsOf([value], isTyped).length)).toEqual([typed, untyped]);
-});
-
-it('warns once for a label and kind of change, with the path of the first change', () => {
-  expect(warningsOf([{ items: [{ at: 1 }, { at: new Date(0) }] }, { at: new Date(0) }], true)).toEqual([
-    'the job has a Date, which comes back as a string (at items[1].at); convert it to plain data',
+  expect([true, false].map((isTyped) => Number(findJsonChange(value, isTyped) !== undefined))).toEqual([
+    typed,
+    untyped,
   ]);
-});
-
-it('lost data in a result causes a warning, even beside a harmless conversion', () => {
-  const log = vi.fn();
-  encodeJson(
-    { at: new Date(0), tags: new Set([1]) },
-    { label: 'the result', owner: { log }, isTyped: true, isResult: true },
-    JSON.stringify,
-  );
-  expect(log.mock.calls[0]![1]).toContain('a Set, which is stored as {} (at tags)');
 });
 
 it('does not follow a cycle that `toJSON` hides', () => {
   const model = { self: {}, toJSON: () => ({ id: 1 }) };
   model.self = model;
-  expect(warningsOf([model], false)).toEqual([]);
+  expect(findJsonChange(model, false)).toBeUndefined();
 });

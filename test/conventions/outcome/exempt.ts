@@ -87,8 +87,8 @@ export const EXEMPT: Readonly<Record<string, string>> = {
   'runs until it is stopped; the tests of signals cover the calls that it interrupts': `
     Election.run LeaseElection.run Projection.run Tasks.work backUpRegularly followEndpoints`,
   'a step of a saga, whose errors go to the coordinator; see the rows of `Coordinator.run`': `
-    Branch.run ParentStep.child RecallingBranch.recall SagaStep.event SagaStep.sleep VersionedStep.continueAsNew
-    WorkflowStep.closeInbox WorkflowStep.select`,
+    Branch.run SagaStep.child RecallingBranch.recall SagaStep.event SagaStep.sleep SagaStep.continueAsNew
+    SagaStep.closeInbox SagaStep.select`,
   'does not reject because of its server: it falls back, or repeats the request in the background': `
     ExpressRateLimitStore.decrement ExpressRateLimitStore.increment ExpressRateLimitStore.resetKey FleetCache.clear
     FleetCache.delete Membership.query RedisRateLimiter.consume ReplicaRouter.noteWrite

@@ -96,7 +96,15 @@ function isIntact(column: string, actual: unknown): boolean {
 
 /** The columns that the result of a handler may lose its type in. The type of `work` rejects a declared one. */
 const HAVE_METHODS = ['class instance', 'object with toJSON', 'URL'];
-const RESULT_EXCEPTIONS = { 'Jobs: a result': HAVE_METHODS, 'Tasks: a result': HAVE_METHODS };
+const RESULT_EXCEPTIONS = {
+  'Jobs: a result': HAVE_METHODS,
+  'Tasks: a result': HAVE_METHODS,
+  'Inbox BranchFence: a result, at the first call and at a repeat': [
+    ...HAVE_METHODS,
+    'undefined in an array',
+    'empty Map',
+  ],
+};
 
 let tripCount = 0;
 

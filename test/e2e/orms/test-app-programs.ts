@@ -12,13 +12,16 @@ import {
   SqliteIntrospector,
   SqliteQueryCompiler,
 } from 'kysely';
-import type { DatabaseTestProgram } from 'quorate/app/testing';
+import type { App } from 'quorate/app';
+import type { DatabaseTestHost } from 'quorate/app/testing';
+import type { Database } from 'quorate/sql';
 import { drizzleIn, queryOf as drizzleQuery } from './recipes/drizzle.ts';
 import { kyselyIn, queryOf as kyselyQuery } from './recipes/kysely.ts';
 
+type DatabaseApp = App & { readonly database: Database };
 type Tables = { orders: { id: string } };
 
-export const programs: Record<string, DatabaseTestProgram['start']> = {
+export const programs: Record<string, (app: DatabaseApp, host: DatabaseTestHost) => unknown> = {
   async 'Drizzle on PGlite'(app, { pool }) {
     const orders = pgTable('orders', { id: text() });
     await drizzle(pool).transaction(async (tx) => {
@@ -60,7 +63,7 @@ export const programs: Record<string, DatabaseTestProgram['start']> = {
   },
 };
 
-function addOrder(app: Parameters<DatabaseTestProgram['start']>[0], db: Kysely<Tables>) {
+function addOrder(app: DatabaseApp, db: Kysely<Tables>) {
   return db.transaction().execute(async (tx) => {
     const order = await tx.insertInto('orders').values({ id: 'a' }).returningAll().executeTakeFirst();
     await app.jobs.queue('q').add(order, { query: kyselyQuery(tx) });

@@ -101,7 +101,10 @@ export class Coordinator implements AsyncDisposable {
     const settings = checkCoordinatorOptions(options);
     this.#calls = new StoreCalls(settings.clock, 'the coordinator');
     // A spread would give each coordinator's settings a new hidden class, and so deoptimize the code that reads them.
-    this.#options = Object.assign(settings, { abandoned: this.#calls.abandoned, hasFreeSlot: () => this.#freeSlots > 0 });
+    this.#options = Object.assign(settings, {
+      abandoned: this.#calls.abandoned,
+      hasFreeSlot: () => this.#freeSlots > 0,
+    });
     const { store, maxWaiting, clock, random } = this.#options;
     this.#sender = new EventSender(this.#options);
     this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.flushAndStopIfAborted());
@@ -191,7 +194,7 @@ export class Coordinator implements AsyncDisposable {
    * It runs here if this process works on a saga of that name. Otherwise a worker picks it up.
    *
    * @throws QuorateError with code `id-reused` if a transaction with this id has a different name or input, or
- *   `not-encodable` or `too-large` if the input cannot be stored
+   *   `not-encodable` or `too-large` if the input cannot be stored
    * @throws ClosedError; InvalidOptionError; what the store throws
    */
   start(definition: Saga<undefined>, id: string): Promise<void>;
@@ -306,7 +309,8 @@ export class Coordinator implements AsyncDisposable {
     const { id: eventId } = checkOptionKeys('send', checkOptions('options', options), 'id', this.#options);
     if (eventId !== undefined) checkName('id', eventId);
     const result = encodeInput(value, `the event ${name}`);
-    const event = eventId === undefined ? { result, call: `${this.#coordinatorId}.${++this.#sendCount}` } : { result, id: eventId };
+    const event =
+      eventId === undefined ? { result, call: `${this.#coordinatorId}.${++this.#sendCount}` } : { result, id: eventId };
     const send = (): Promise<boolean> => this.#sender.send(id, name, event);
     const isStored = await this.#calls.track(Promise.resolve(this.#creations.get(id)).then(send));
     const running = this.#runs.get(id);

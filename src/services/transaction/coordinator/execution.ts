@@ -139,7 +139,8 @@ export class Execution {
   /** Stops new steps from starting. `retry-later` waits for running steps, and other interruptions override it. */
   interrupt(interruption: Interruption): void {
     // A function that has returned in time commits, however long a compensation takes.
-    if (interruption.type === 'overdue' && this.#output !== null && !this.#awaitsStep && this.#replay.isComplete) return;
+    if (interruption.type === 'overdue' && this.#output !== null && !this.#awaitsStep && this.#replay.isComplete)
+      return;
     const overridesRetry = this.#interruption?.type === 'retry-later' && interruption.type !== 'retry-later';
     if (this.#hasEnded || (this.#interruption !== null && !overridesRetry)) return;
     this.#interruption = interruption;
@@ -314,7 +315,8 @@ export class Execution {
     this.#waitSteps.set(step, { ...request, step });
     const replaced = this.#ledger.history.beginRecordOf(step.label)?.replaces;
     if (replaced !== undefined)
-      for (const earlier of this.#awaitedSteps.keys()) if (earlier.label === replaced) this.#awaitedSteps.delete(earlier);
+      for (const earlier of this.#awaitedSteps.keys())
+        if (earlier.label === replaced) this.#awaitedSteps.delete(earlier);
     this.#call(step, call);
   };
 
@@ -371,7 +373,8 @@ export class Execution {
 
   async #beginWait(wait: WaitCall, beginRecord: StepBeginRecord): Promise<void> {
     if (!this.#awaitedSteps.has(wait.step)) return; // it was replaced, or the saga continues as new
-    const open = wait.type === 'sleep' ? [] : [...this.#awaitedSteps.keys()].flatMap((step) => this.#waitSteps.get(step) ?? []);
+    const open =
+      wait.type === 'sleep' ? [] : [...this.#awaitedSteps.keys()].flatMap((step) => this.#waitSteps.get(step) ?? []);
     const problem = findRacedWait(wait, open);
     if (problem !== undefined) return this.#onBug(problem);
     this.runner.startCompensations();

@@ -264,7 +264,9 @@ export class History {
 
   get #waitRecords(): (readonly [label: string, wait: StoredWait])[] {
     const replaced = new Set(Array.from(this.#beginRecords.values(), ({ replaces }) => replaces));
-    return [...this.#beginRecords].flatMap(([label, { wait }]) => (wait && !replaced.has(label) ? [[label, wait] as const] : []));
+    return [...this.#beginRecords].flatMap(([label, { wait }]) =>
+      wait && !replaced.has(label) ? [[label, wait] as const] : [],
+    );
   }
 
   /** Whether a pivot has begun, has no outcome, and may have happened. */

@@ -3,7 +3,7 @@
  * writes a row to it in the same transaction as its work, which detects repeated and reordered calls.
  */
 import { isInstance } from '../../../base/core/copies.ts';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
 import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { handlerTransaction, withinHandlerQuota } from '../../../io/sql/handler-share.ts';
@@ -14,6 +14,7 @@ import {
   callsAfterRun,
   firstCalls,
   jointWorks,
+  reusedIdError,
   type BranchContext,
   type RecallingBranch,
 } from '../branch.ts';
@@ -119,13 +120,7 @@ function operation({ transaction, branch }: BranchContext, name: string): Fenced
  * @throws QuorateError with code `id-reused` if the fence row belongs to an earlier transaction with the same id
  */
 function resultOf<Result>({ verdict, result }: FenceAnswer<Result>, context: BranchContext): Result {
-  if (verdict === 'repeated' && firstCalls.has(context)) {
-    const problem = `the fence has step ${context.branch} of an earlier transaction ${context.transaction}`;
-    throw new QuorateError(
-      'id-reused',
-      `${problem}; choose a new id, or clean rows of the fence once they are older than keepMs`,
-    );
-  }
+  if (verdict === 'repeated' && firstCalls.has(context)) throw reusedIdError(context);
   if (verdict !== 'late') return result as Result;
   throw new FinalError('the step arrived after its undo');
 }

@@ -72,10 +72,7 @@ export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, '
    * definition, no free slot, a lost claim, unread events, and an unexpected abort.
    */
   readonly report: Readonly<
-    Record<
-      'store' | 'write' | 'attention' | 'missing' | 'full' | 'lost' | 'unread' | 'aborted',
-      ReportProblem
-    >
+    Record<'store' | 'write' | 'attention' | 'missing' | 'full' | 'lost' | 'unread' | 'aborted', ReportProblem>
   >;
   /** Waits for the end of the event loop turn, together with the coordinator's other sagas. */
   readonly nextTurn: () => Promise<void>;

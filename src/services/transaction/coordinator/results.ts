@@ -1,8 +1,6 @@
 /** Encodes the results of sagas and steps, and the values of events, as JSON for the store. */
-import { checkStorable } from '../../../base/codec/stored-json.ts';
 import { QuorateError, type Outcome } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { stringifyValue, type StoredValue } from '../stored-value.ts';
+import { encodeValue, type StoredValue } from '../stored-value.ts';
 import type { StoredError } from './errors.ts';
 
 export { valueOf } from '../stored-value.ts';
@@ -41,13 +39,7 @@ export function encodeInput(value: unknown, what = 'the input'): string {
 }
 
 function encode(what: string, value: unknown, outcome: Outcome, { isTyped }: { readonly isTyped: boolean }): string {
-  let json: string;
-  try {
-    json = stringifyValue(value);
-  } catch (cause) {
-    throw new QuorateError('not-encodable', `${what} cannot be stored: ${reasonOf(cause)}; use plain data`, { cause, outcome });
-  }
-  checkStorable(what, value, { isTyped, outcome });
+  const json = encodeValue(what, value, { isTyped, outcome });
   if (json.length <= MAX_RESULT_LENGTH) return json;
   const problem = `${what} has ${json.length} characters of JSON, and at most ${MAX_RESULT_LENGTH} are allowed`;
   throw new QuorateError('too-large', `${problem}; keep the data elsewhere, and use a reference to it`, { outcome });

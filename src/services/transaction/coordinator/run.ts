@@ -239,7 +239,10 @@ export class SagaRun {
         return end.isFinal === true ? this.#release(change) : this.#suspend(change);
       }
       case 'wait':
-        return this.#suspend({ attempts: 0, problem: null, dueInMs: this.#schedule.capAtTimeout(Infinity) }, { isWaiting: true });
+        return this.#suspend(
+          { attempts: 0, problem: null, dueInMs: this.#schedule.capAtTimeout(Infinity) },
+          { isWaiting: true },
+        );
       case 'stop':
         if (ledger.state === 'open' && execution.isAtPivot && execution.steps.some(isHeld))
           await waitAtMost({ clock: this.#settings.clock, timeoutMs: GRACE_MS }, execution.untilIdle()); // the held branches need the pivot's result
@@ -409,8 +412,7 @@ export class SagaRun {
     if (ledger.state === 'open' && !isAtPivot) withdrawVotes(ledger.id, steps);
     // Confirm early only if the step holds locks, or the saga is waiting for a sleep or an event.
     // Otherwise wait for the end, because a confirmation may use the result of a later step.
-    const isDue = (step: ExecutedStep): boolean =>
-      needsConfirm(step) && (isLocking(kindOf(step.branch)) || isWaiting);
+    const isDue = (step: ExecutedStep): boolean => needsConfirm(step) && (isLocking(kindOf(step.branch)) || isWaiting);
     const confirm = ledger.state === 'committing' ? steps.filter(isDue) : [];
     const cancel = steps.filter(needsEarlyCancel);
     if (confirm.length + cancel.length > 0) await ledger.flush(); // store their outcomes first

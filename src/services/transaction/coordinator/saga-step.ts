@@ -76,8 +76,7 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
         isInboxClosed = true;
         host.wait(call, CLOSE_INBOX);
       }),
-    continueAsNew: (input: unknown) =>
-      createStepPromise(() => host.continueAsNew(encodeInput(input))),
+    continueAsNew: (input: unknown) => createStepPromise(() => host.continueAsNew(encodeInput(input))),
   }) as SagaStep;
 }
 

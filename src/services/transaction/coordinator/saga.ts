@@ -1,13 +1,7 @@
 import type { UnlessMethods } from '../../../base/codec/stored-json.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
-import {
-  checkFunction,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  defaultUpTo,
-} from '../../../base/core/options.ts';
+import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
 import { checkName } from '../../../io/sql/table.ts';
 import type { Branch, BranchContext } from '../branch.ts';
 import { storedName } from '../records.ts';

@@ -33,7 +33,17 @@ export class StepFactory {
     const branch: ExecutedStep['branch'] = hasOtherKind ? { run: () => {} } : declaredBranch;
     const progress = history.progressOf(label) ?? this.#progressWithoutRecord(branch.cancel !== undefined, cause);
     const traits = traitsOf(branch, options);
-    const step: ExecutedStep = { name, label, branch, options, traits, cause, hasOtherKind, hasOutcome: false, ...progress };
+    const step: ExecutedStep = {
+      name,
+      label,
+      branch,
+      options,
+      traits,
+      cause,
+      hasOtherKind,
+      hasOutcome: false,
+      ...progress,
+    };
     return step;
   }
 

@@ -194,7 +194,8 @@ export class Waits {
     [this.#stepsNeedCheck, this.#isCheckingSteps] = [false, true];
     const { parents } = this.paused;
     // A few children are read by name, so that the cost of each does not grow with the parent's history.
-    if (this.#cancellable.size > 0 || parents.length > MAX_AWAITED_RECORDS) await this.#refreshIfStored(this.#stepRecordNames);
+    if (this.#cancellable.size > 0 || parents.length > MAX_AWAITED_RECORDS)
+      await this.#refreshIfStored(this.#stepRecordNames);
     else if (parents.length > 0) await this.inbox.refreshChildren(childRecordNames(parents, this.#ledger.token));
     this.#isCheckingSteps = false;
     this.#updateSteps();

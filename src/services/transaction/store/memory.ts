@@ -212,7 +212,10 @@ export class MemoryTransactionStore implements TransactionStore {
   }
 
   #historyOf(entry: MemoryTransaction, names?: readonly string[]): TransactionHistory {
-    return { ...this.#recordOf(entry), steps: names?.flatMap((name) => entry.steps.get(name) ?? []) ?? [...entry.steps.values()] };
+    return {
+      ...this.#recordOf(entry),
+      steps: names?.flatMap((name) => entry.steps.get(name) ?? []) ?? [...entry.steps.values()],
+    };
   }
 }
 

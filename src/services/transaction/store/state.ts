@@ -107,15 +107,15 @@ export const transactionState = /* @__PURE__ */ defineBuiltInState(
       if (wakeOn.some((name) => state.steps.has(`${id}\0${name}`))) update(state, id, token, { dueInMs: 0 });
       return true;
     },
-  /** Gives a transaction a fresh history. Returns `false` if it has changed since the caller read it. */
-  restart(state, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
-    const row = state.rows.get(id);
-    if (row?.token !== token || !statesBefore.committing.includes(row.state)) return false;
-    if ([...state.steps.keys(stepKeyRange(id))].length !== stepCount) return false;
-    removeSteps(state, id);
-    put(state, id, { ...row, ...RESTARTED, name, token: token + 1 });
-    return update(state, id, token + 1, { steps, dueInMs: 0 });
-  },
+    /** Gives a transaction a fresh history. Returns `false` if it has changed since the caller read it. */
+    restart(state, id: string, token: number, { name, steps, stepCount }: FreshHistory): boolean {
+      const row = state.rows.get(id);
+      if (row?.token !== token || !statesBefore.committing.includes(row.state)) return false;
+      if ([...state.steps.keys(stepKeyRange(id))].length !== stepCount) return false;
+      removeSteps(state, id);
+      put(state, id, { ...row, ...RESTARTED, name, token: token + 1 });
+      return update(state, id, token + 1, { steps, dueInMs: 0 });
+    },
     /** Returns how many transactions were deleted. */
     clean(state, olderThanMs: number, limit: number): number {
       let count = 0;
@@ -164,14 +164,14 @@ export const transactionState = /* @__PURE__ */ defineBuiltInState(
       const [oldest] = state.ended.keys(keyRangeUpTo(state.context.time - olderThanMs));
       return oldest !== undefined;
     },
-  /** Returns the positions of a page of transactions. */
-  browse: (state, query: BrowseQuery): BrowsePosition[] => takePage(positionsOf(state, query), query),
-  /** Returns the ids of the given transactions that have ended. */
-  endedAmong: ({ rows }, ids: readonly string[]): string[] =>
-    ids.filter((id) => hasEnded(rows.get(id)?.state ?? 'open')),
-  /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
-  woken: ({ steps }, waits: AwaitedRecords): string[] =>
-    waits.filter(({ id, wakeOn }) => wakeOn.some((name) => steps.has(`${id}\0${name}`))).map(({ id }) => id),
+    /** Returns the positions of a page of transactions. */
+    browse: (state, query: BrowseQuery): BrowsePosition[] => takePage(positionsOf(state, query), query),
+    /** Returns the ids of the given transactions that have ended. */
+    endedAmong: ({ rows }, ids: readonly string[]): string[] =>
+      ids.filter((id) => hasEnded(rows.get(id)?.state ?? 'open')),
+    /** Returns the ids of the transactions that have a step record with a name in their `wakeOn`. */
+    woken: ({ steps }, waits: AwaitedRecords): string[] =>
+      waits.filter(({ id, wakeOn }) => wakeOn.some((name) => steps.has(`${id}\0${name}`))).map(({ id }) => id),
     /** Returns those of these step records that exist, or `null` if they do not fit into a page. */
     records({ steps }, id: string, names: readonly string[]): StepRecord[] | null {
       const found = names.flatMap((name) => {

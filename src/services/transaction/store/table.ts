@@ -447,7 +447,11 @@ export class TransactionTable implements TransactionStore {
     return this.#calls.connection((query) => this.#run(query, select, values));
   }
 
-  async #withSteps(query: Query, records: readonly TransactionRecord[], names?: readonly string[]): Promise<TransactionHistory[]> {
+  async #withSteps(
+    query: Query,
+    records: readonly TransactionRecord[],
+    names?: readonly string[],
+  ): Promise<TransactionHistory[]> {
     if (names?.length === 0) return records.map((record) => ({ ...record, steps: [] }));
     const named = names ? ` AND step IN (${placeholders(names, records.length + 1)})` : '';
     const select = `SELECT transaction_id, step, value FROM ${this.#steps.name} WHERE transaction_id IN (${placeholders(records, 1)})${named}`;

@@ -4,13 +4,12 @@
  */
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { nullOnError } from '../../../io/client/errors.ts';
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import { History } from '../../../services/transaction/coordinator/history.ts';
 import { toOperatorView } from '../../../services/transaction/coordinator/operator.ts';
 import type { StoredResult } from '../../../services/transaction/coordinator/results.ts';
 import { timelineOf, type TimelineEntry } from '../../../services/transaction/coordinator/timeline.ts';
-import { byPosition, matchesFilter, selectsEnded, takePage } from '../../../services/transaction/store/browse.ts';
+import { byPosition } from '../../../services/transaction/store/browse.ts';
 import type {
   BrowsePosition,
   BrowseQuery,
@@ -84,8 +83,8 @@ export function transactionViews(store: TransactionStore): Views {
 async function listTransactions(store: TransactionStore, { query, signal }: ViewRequest): Promise<TransactionPage> {
   const state = parameter(query, 'state', FILTERS);
   const range = { after: parseCursor(query.get('after')), limit: PAGE_SIZE + 1 };
-  const browse = async (filter: BrowseQuery['filter']): Promise<readonly BrowsePosition[]> =>
-    (await store.browse?.({ ...range, filter })) ?? browseByList(store, { ...range, filter });
+  const browse = (filter: BrowseQuery['filter']): Promise<readonly BrowsePosition[]> =>
+    store.browse({ ...range, filter });
   const positions =
     state === 'active'
       ? [...(await browse('open')), ...(await browse('committing'))].sort(byPosition)
@@ -103,23 +102,6 @@ function parseCursor(cursor: string | null): BrowsePosition | null {
   const [, time, id] = /^(-?\d{1,15}):(.+)$/s.exec(cursor) ?? [];
   if (id === undefined) throw new InvalidOptionError('after', cursor, 'the value of `next` from the previous page');
   return [Number(time), id];
-}
-
-/**
- * Emulates `browse` (paginated listing) for a store that lacks it, such as a custom store. A position is
- * `[time, id]`; the time is always 0 here, so the result is sorted by id.
- *
- * @throws QuorateError
- */
-async function browseByList(store: TransactionStore, query: BrowseQuery): Promise<BrowsePosition[]> {
-  const { filter } = query;
-  const records = selectsEnded(filter) ? null : await store.list({ stuck: filter === 'stuck', limit: MAX_LISTED + 1 });
-  if (records === null || records.length > MAX_LISTED) {
-    const problem = `this store lists only unfinished transactions, and at most ${MAX_LISTED}`;
-    throw new QuorateError('not-supported', `${problem}; find a transaction by its id`);
-  }
-  const positions = records.filter((record) => matchesFilter(record, filter)).map(({ id }): BrowsePosition => [0, id]);
-  return takePage(positions.sort(byPosition), query);
 }
 
 /** @throws QuorateError with code `not-found` */
@@ -179,7 +161,9 @@ async function findTransactions(store: TransactionStore, request: ViewRequest): 
   const matches = createMatcher(wanted);
   const [ids, unsearched] = [new Set([wanted]), [] as string[]];
   for (const [filter, name] of SEARCHED) {
-    const listed = request.isLate() ? null : await listIds(store, filter);
+    const listed = request.isLate()
+      ? null
+      : (await store.browse({ filter, after: null, limit: MAX_LISTED })).map(([, id]) => id);
     const related = listed?.filter((id) => !ids.has(id) && matches(id)) ?? [];
     for (const id of related.slice(0, PAGE_SIZE)) ids.add(id);
     const subject = `the ${name} sagas with a longer id`;
@@ -189,13 +173,6 @@ async function findTransactions(store: TransactionStore, request: ViewRequest): 
   }
   const found = await countInBatches([...ids], request.signal, (id) => store.get(id));
   return toSearchResult(found.filter((stored) => stored !== null).map(toSagaMatch), unsearched);
-}
-
-/** Lists the first ids in a state, or returns `null` if the store cannot list them. */
-async function listIds(store: TransactionStore, filter: BrowseQuery['filter']): Promise<string[] | null> {
-  const query = { filter, after: null, limit: MAX_LISTED };
-  const positions = (await store.browse?.(query)) ?? (await nullOnError('not-supported', browseByList(store, query)));
-  return positions?.map(([, id]) => id) ?? null;
 }
 
 function toSagaMatch(stored: TransactionHistory): SagaMatch {

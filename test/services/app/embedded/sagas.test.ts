@@ -55,15 +55,16 @@ it(
     sagas.work([order]);
     const deliver = async () => {
       for (const id of '123') expect(await sagas.send('a', 'paid', body, { id })).toBe(true);
-      expect(await sagas.send('a', 'sent', body)).toBe(true);
     };
     await sagas.start(order, 'a', 'first');
     await deliver();
+    await sagas.send('a', 'sent', body);
     await sagas.result('a');
     const predicted = usedBy(member);
     expect(predicted).toBeLessThan(1300);
     await fill(store);
     await deliver();
+    await expect(sagas.send('a', 'sent', body)).rejects.toMatchObject({ code: 'id-reused' });
     expect(await sagas.send('a', 'paid', body, { id: '4' })).toBe(false);
     expect(await sagas.send('a', 'sent', 'y'.repeat(2000))).toBe(false);
     expect(await sagas.run(order, 'a', 'first')).toBe(7);

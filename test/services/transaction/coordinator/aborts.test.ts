@@ -119,8 +119,6 @@ describe('errors of a saga', () => {
     await first.close();
     scene.open([release(() => 'shipped')]);
     await scene.clock.run(2 * MINUTE);
-    expect([(await scene.store.get('o'))?.state, undo.mock.calls.length]).toEqual(
-      ['committed', 0],
-    );
+    expect([(await scene.store.get('o'))?.state, undo.mock.calls.length]).toEqual(['committed', 0]);
   });
 });

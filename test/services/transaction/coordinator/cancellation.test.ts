@@ -126,7 +126,6 @@ describe('a step with `cancelOn`', () => {
   });
 });
 
-
 it('a `select` with `timeoutMs: 0` does not read the history if no event is stored', async () => {
   const scene = new Scene();
   const get = vi.spyOn(scene.store, 'get');

@@ -68,14 +68,17 @@ it.each<[Kind, Kind]>([...CHANGES, ['database', 'other fence']])(
   },
 );
 
-it.each(CHANGES.filter(([from]) => from !== 'prepared'))('a step that started as kind %s is not rerun as kind %s', async (from, to) => {
-  isDown = true;
-  await deploy(from, failTemporarily);
-  isDown = false;
-  expect(await deploy(to, () => 'sent')).toBe('needs-attention');
-  expect(scene.log).toEqual([]);
-  expect(await deploy(from, () => 'sent')).toBe('sent');
-});
+it.each(CHANGES.filter(([from]) => from !== 'prepared'))(
+  'a step that started as kind %s is not rerun as kind %s',
+  async (from, to) => {
+    isDown = true;
+    await deploy(from, failTemporarily);
+    isDown = false;
+    expect(await deploy(to, () => 'sent')).toBe('needs-attention');
+    expect(scene.log).toEqual([]);
+    expect(await deploy(from, () => 'sent')).toBe('sent');
+  },
+);
 
 it.each(CHANGES)(
   'a saga commits after a finished step changes kind from %s to %s, unless the step was prepared',

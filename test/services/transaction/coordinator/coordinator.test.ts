@@ -263,6 +263,9 @@ it.each([
   expect([await beginning.create(), await later.create()]).toEqual([isOurs, false]);
 });
 
-it.each([[[transfer(), transfer()]], [[(() => null) as never]]])('`work` refuses duplicates and non-sagas (%#)', (sagas) => {
-  expect(() => scene.open(sagas)).toThrow(expect.objectContaining({ code: 'invalid-option', option: 'sagas' }));
-});
+it.each([[[transfer(), transfer()]], [[(() => null) as never]]])(
+  '`work` refuses duplicates and non-sagas (%#)',
+  (sagas) => {
+    expect(() => scene.open(sagas)).toThrow(expect.objectContaining({ code: 'invalid-option', option: 'sagas' }));
+  },
+);

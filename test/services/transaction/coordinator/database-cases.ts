@@ -125,18 +125,21 @@ export function sagaCases(fixture: DatabaseFixture): void {
     ['a missing table', 'UPDATE nowhere SET money = 1', 'needs-attention'],
     ['a missing column', 'UPDATE purses SET age = 1', 'needs-attention'],
     ['wrong SQL', 'UPDATE SET purses', 'needs-attention'],
-  ])('ends its attempts when a statement fails because of %s', async (rule, statement, code = 'transaction-aborted') => {
-    await fixture.database.transaction(async (query) => {
-      await query('DROP TABLE IF EXISTS purses');
-      await query(
-        'CREATE TABLE purses (owner varchar(40) PRIMARY KEY, money integer NOT NULL, CONSTRAINT enough CHECK (money >= 0))',
-      );
-      await query("INSERT INTO purses VALUES ('ann', 10)");
-    });
-    const call = withCoordinator((coordinator) => coordinator.run(change, `break ${rule}`, statement));
-    await expect(call).rejects.toMatchObject({ code });
-    await store.update(`break ${rule}`, 1, { state: 'aborted' });
-  });
+  ])(
+    'ends its attempts when a statement fails because of %s',
+    async (rule, statement, code = 'transaction-aborted') => {
+      await fixture.database.transaction(async (query) => {
+        await query('DROP TABLE IF EXISTS purses');
+        await query(
+          'CREATE TABLE purses (owner varchar(40) PRIMARY KEY, money integer NOT NULL, CONSTRAINT enough CHECK (money >= 0))',
+        );
+        await query("INSERT INTO purses VALUES ('ann', 10)");
+      });
+      const call = withCoordinator((coordinator) => coordinator.run(change, `break ${rule}`, statement));
+      await expect(call).rejects.toMatchObject({ code });
+      await store.update(`break ${rule}`, 1, { state: 'aborted' });
+    },
+  );
 
   it('pauses if the fence table is missing, and explains how to create it', async () => {
     const without = new BranchFence(fixture.database, { table: 'no_fence' });

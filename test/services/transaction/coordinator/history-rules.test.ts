@@ -11,7 +11,8 @@ let scene: Scene;
 beforeEach(() => void (scene = new Scene()));
 
 const compute = (ms: number) => () => sleepInBackground(scene.clock, ms);
-const act = (step: SagaStep, name: string) => step(name, scene.logAction(name), { undo: scene.logAction(`undo ${name}`) });
+const act = (step: SagaStep, name: string) =>
+  step(name, scene.logAction(name), { undo: scene.logAction(`undo ${name}`) });
 const bug = (): never => {
   throw new TypeError('a bug');
 };
@@ -42,13 +43,19 @@ describe('a release without a new version', () => {
     ['returns before', 'charge'],
   ])('that %s a passed step pauses the saga until it is rolled back', async (_, names) => {
     await deploy(inTurn('charge rest ship'));
-    expect(await deploy(inTurn(names))).toMatchObject({ state: 'open', problem: expect.stringContaining('no longer calls') });
+    expect(await deploy(inTurn(names))).toMatchObject({
+      state: 'open',
+      problem: expect.stringContaining('no longer calls'),
+    });
     expect([(await deploy(inTurn('charge rest ship'))).state, scene.log]).toEqual(['committed', ['charge', 'ship']]);
   });
 
   it('may change the steps that the saga has not reached', async () => {
     await deploy(inTurn('charge rest ship'));
-    expect([(await deploy(inTurn('charge rest pack send'))).state, scene.log]).toEqual(['committed', ['charge', 'pack', 'send']]);
+    expect([(await deploy(inTurn('charge rest pack send'))).state, scene.log]).toEqual([
+      'committed',
+      ['charge', 'pack', 'send'],
+    ]);
   });
 
   it('does not delay closing while the saga waits for its recorded steps', async () => {
@@ -104,7 +111,10 @@ describe.each<BranchKind>(['XA', 'AT', 'held'])('a saga that holds the locks of 
   });
 
   it('pauses if its function no longer calls a pivot that may have happened', async () => {
-    const release = (name: string): Run => (step) => lock(step).then(() => step(name, compute(9 * MINUTE), { pivot: true }));
+    const release =
+      (name: string): Run =>
+      (step) =>
+        lock(step).then(() => step(name, compute(9 * MINUTE), { pivot: true }));
     await deploy(release('pay'));
     expect([(await deploy(release('charge'))).state, scene.log]).toEqual(['open', []]);
   });
@@ -128,35 +138,42 @@ describe('a wait that has lost a race', () => {
     ['closeInbox', select, (step) => step.closeInbox()],
     ['step.event', event, event],
   ])('pauses the saga at the next %s', async (_, first, second) => {
-    const { problem } = await deploy((step) => Promise.race([first(step), step.sleep('grace', 0)]).then(() => second(step)));
+    const { problem } = await deploy((step) =>
+      Promise.race([first(step), step.sleep('grace', 0)]).then(() => second(step)),
+    );
     expect(problem).toContain('the event paid while an earlier wait is open');
   });
 
   it('does not pause a wait for another event', async () => {
     const other: Run = (step) => step.select({ events: ['sent'], timeoutMs: 0 });
-    const { state } = await deploy((step) => Promise.race([select(step), step.sleep('grace', 0)]).then(() => other(step)));
+    const { state } = await deploy((step) =>
+      Promise.race([select(step), step.sleep('grace', 0)]).then(() => other(step)),
+    );
     expect(state).toBe('committed');
   });
 
-  it.each([true, false])('leaves its event to the call that replaced it in 1.1.0 (it had the event: %s)', async (hadEvent) => {
-    const wait = { type: 'event', name: 'paid', untilAgeMs: null };
-    const records = {
-      '~begin paid (event)': { claim: 1, duties: [], wait },
-      'grace (sleep)': { order: 1, claim: 1, duties: [] },
-      ...(hadEvent && { 'paid (event)': { value: 7, order: 2, claim: 1, duties: [] } }),
-      remind: { order: 3, claim: 1, duties: [] },
-      '~begin paid (event) ~2': { claim: 1, duties: [], wait, replaces: 'paid (event)' },
-      '~event paid': { ageMs: 0, result: '{"value":7}' },
-    };
-    await scene.store.create({ id: 't', name: 'order', input: '{}', dueInMs: 0 });
-    const steps = Object.entries(records).map(([name, value]) => ({ name, value: JSON.stringify(value) }));
-    await scene.store.update('t', 1, { steps });
-    const { output } = await deploy(async (step) => {
-      await Promise.race([event(step), step.sleep('grace', 0)]);
-      return step('remind', () => {}).then(() => event(step));
-    });
-    expect([output, scene.problems]).toEqual(['{"value":7}', []]);
-  });
+  it.each([true, false])(
+    'leaves its event to the call that replaced it in 1.1.0 (it had the event: %s)',
+    async (hadEvent) => {
+      const wait = { type: 'event', name: 'paid', untilAgeMs: null };
+      const records = {
+        '~begin paid (event)': { claim: 1, duties: [], wait },
+        'grace (sleep)': { order: 1, claim: 1, duties: [] },
+        ...(hadEvent && { 'paid (event)': { value: 7, order: 2, claim: 1, duties: [] } }),
+        remind: { order: 3, claim: 1, duties: [] },
+        '~begin paid (event) ~2': { claim: 1, duties: [], wait, replaces: 'paid (event)' },
+        '~event paid': { ageMs: 0, result: '{"value":7}' },
+      };
+      await scene.store.create({ id: 't', name: 'order', input: '{}', dueInMs: 0 });
+      const steps = Object.entries(records).map(([name, value]) => ({ name, value: JSON.stringify(value) }));
+      await scene.store.update('t', 1, { steps });
+      const { output } = await deploy(async (step) => {
+        await Promise.race([event(step), step.sleep('grace', 0)]);
+        return step('remind', () => {}).then(() => event(step));
+      });
+      expect([output, scene.problems]).toEqual(['{"value":7}', []]);
+    },
+  );
 });
 
 describe('values', () => {
@@ -168,7 +185,9 @@ describe('values', () => {
       input,
       await step('read', () => ({ at })),
       await step.child('child', child, { at }),
-      await step('pay', () => Promise.reject(Object.assign(new FinalError('no'), { details: at }))).catch(({ details }) => details as Date),
+      await step('pay', () => Promise.reject(Object.assign(new FinalError('no'), { details: at }))).catch(
+        ({ details }) => details as Date,
+      ),
       (await step.select({ events: ['paid'] })).value,
     ]);
     const coordinator = scene.open([order, child]);
@@ -180,11 +199,21 @@ describe('values', () => {
 
   it('`start` recognizes the input that 1.1.0 stored for the same date', async () => {
     await scene.store.create({ id: 't', name: 'order', input: JSON.stringify({ value: { at } }), dueInMs: 0 });
-    await expect(scene.open([]).start(saga('order', (_, input) => input), 't', { at })).resolves.toBeUndefined();
+    await expect(
+      scene.open([]).start(
+        saga('order', (_, input) => input),
+        't',
+        { at },
+      ),
+    ).resolves.toBeUndefined();
   });
 
   it.each([new URL('http://shop.example'), Uint8Array.of(1)])('an input with %o is refused', async (part) => {
-    const start = scene.open([]).start(saga('order', (_, input) => input), 't', { part });
+    const start = scene.open([]).start(
+      saga('order', (_, input) => input),
+      't',
+      { part },
+    );
     await expect(start).rejects.toMatchObject({ code: 'not-encodable', outcome: 'failed' });
   });
 
@@ -221,7 +250,9 @@ describe('the records that are read for each child do not grow with its siblings
       const [get, claim] = [vi.spyOn(scene.store, 'get'), vi.spyOn(scene.store, 'claim')];
       const parent = saga('parent', (step) => run(step, count));
       await scene.settle(scene.open([parent, child]).run(parent, 'p'));
-      const histories = [...get.mock.settledResults, ...claim.mock.settledResults].flatMap(({ value }) => (value ?? []) as { steps: [] }[]);
+      const histories = [...get.mock.settledResults, ...claim.mock.settledResults].flatMap(
+        ({ value }) => (value ?? []) as { steps: [] }[],
+      );
       return histories.reduce((sum, { steps }) => sum + steps.length, 0) / count;
     };
     expect(await readsPerChild(200)).toBeLessThan(1.5 * (await readsPerChild(50)));

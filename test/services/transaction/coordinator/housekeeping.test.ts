@@ -57,4 +57,3 @@ it('a missing saga or version is reported once each time that it becomes overdue
   expect(reports).toEqual([2, 2, 2, 3]);
   expect(store.overdueNames).toHaveBeenLastCalledWith(300);
 });
-

@@ -57,7 +57,7 @@ export function jointCases(fixture: DatabaseFixture): void {
     const isAtRest = new Promise<void>((resolve) => (rest = resolve));
     const database = intercept(fixture.database, async (text, run) => {
       const result = await interceptor(text, run);
-      if (text.includes('DISTINCT name')) rest(); // the last query that a coordinator runs at startup
+      if (text.includes('due < 0 AND')) rest(); // the last query that a coordinator runs at startup
       return result;
     });
     const [store, kind] = [new TransactionTable(database), makeSaga(database)];

@@ -67,7 +67,6 @@ describe('an event that is awaited repeatedly', () => {
     expect(scene.log).toHaveLength(3);
   });
 
-
   it('rejects an event when 1000 are already unread', async () => {
     const coordinator = await start((step) => step.sleep('rest', DAY));
     for (let id = 0; id < 1000; id++) await coordinator.send('t', 'mail', 0, { id: `${id}` });
@@ -108,7 +107,6 @@ describe('an event that is awaited repeatedly', () => {
     await advance(DAY);
     expect(scene.log).toEqual(['add']);
   });
-
 
   it('a saga needs attention if an earlier, still pending `step.event` call would consume the event', async () => {
     await start(async (step) => {
@@ -204,7 +202,6 @@ describe('continueAsNew', () => {
     await advance(4 * DAY);
     expect(await result).toBe(2);
   });
-
 });
 
 it('a saga can do async work after a race whose losing wait is still pending', async () => {
@@ -236,57 +233,54 @@ it('a saga still aborts on an event timeout after a deploy inserts a step before
  * The model: each order is handled once and in order, and each round charges once. Only runs that began under version 2
  * take a fee. This holds through redeliveries, crashes after any write, a deploy and its rollback.
  */
-it.each(seedsFor(30, 1000))(
-  'a looping saga with events and timeouts matches its model (seed %i)',
-  async (seed) => {
-    const random = seededRandom(seed);
-    const upTo = (most: number) => Math.floor(random() * (most + 1));
-    const warnings = catchWarnings();
-    const effects = new Map<string, string>();
-    const perRun = 1 + upTo(4);
-    const versionOf = (version: number) =>
-      saga(
-        'test',
-        async (step, first: number): Promise<number> => {
-          const act = (name: string, value: unknown) =>
-            step(name, ({ key }) =>
-              delay(upTo(1) * 2 * HOUR)().then(() => void effects.set(key, `${name} ${String(value)}`)),
-            );
-          for (let round = first; round < first + perRun; round++) {
-            const event = await step.select({ events: ['order', 'stop'], timeoutMs: 9 * HOUR });
-            if (event?.name === 'stop') return round;
-            if (event !== null) await act('handle', event.value);
-            await act('charge', `${round} v${step.version}`);
-            if (version > 1 && step.version > 1) await act('fee', `${round} v2`);
-          }
-          return step.continueAsNew(first + perRun);
-        },
-        { version, attentionAfter: 99 },
-      );
-    const web = scene.open([], SLOW);
-    await web.start(versionOf(1), 't', 0);
-    let worker: Coordinator | undefined;
-    for (const [id, version] of [1, 1, 1, 2, 2, 2, 1, 2, 2, 2].entries()) {
-      void worker?.close();
-      worker = scene.open([versionOf(version)], {
-        ...SLOW,
-        random,
-        ...(id < 9 && upTo(1) && { store: dyingStore(scene.store, upTo(9)) }),
-      });
-      for (const each of [id, upTo(id)]) expect(await web.send('t', 'order', each, { id: `${each}` })).toBe(true);
-      expect((await advance(upTo(20) * HOUR)).steps.length).toBeLessThan(40 + 20 * perRun);
-    }
-    await advance(4 * DAY);
-    await web.send('t', 'stop');
-    await advance(DAY);
-    const done = (name: string) =>
-      [...effects.values()].filter((one) => one.startsWith(name)).map((one) => one.slice(name.length + 1));
-    expect([done('handle').join(''), warnings]).toEqual(['0123456789', []]);
-    expect(done('charge').map(parseFloat)).toEqual([...Array(await scene.settle(web.result('t'), 100)).keys()]);
-    expect(done('fee')).toEqual(done('charge').filter((one) => one.endsWith('v2')));
-    expect(done('charge').at(-1)).toContain('v2');
-  },
-);
+it.each(seedsFor(30, 1000))('a looping saga with events and timeouts matches its model (seed %i)', async (seed) => {
+  const random = seededRandom(seed);
+  const upTo = (most: number) => Math.floor(random() * (most + 1));
+  const warnings = catchWarnings();
+  const effects = new Map<string, string>();
+  const perRun = 1 + upTo(4);
+  const versionOf = (version: number) =>
+    saga(
+      'test',
+      async (step, first: number): Promise<number> => {
+        const act = (name: string, value: unknown) =>
+          step(name, ({ key }) =>
+            delay(upTo(1) * 2 * HOUR)().then(() => void effects.set(key, `${name} ${String(value)}`)),
+          );
+        for (let round = first; round < first + perRun; round++) {
+          const event = await step.select({ events: ['order', 'stop'], timeoutMs: 9 * HOUR });
+          if (event?.name === 'stop') return round;
+          if (event !== null) await act('handle', event.value);
+          await act('charge', `${round} v${step.version}`);
+          if (version > 1 && step.version > 1) await act('fee', `${round} v2`);
+        }
+        return step.continueAsNew(first + perRun);
+      },
+      { version, attentionAfter: 99 },
+    );
+  const web = scene.open([], SLOW);
+  await web.start(versionOf(1), 't', 0);
+  let worker: Coordinator | undefined;
+  for (const [id, version] of [1, 1, 1, 2, 2, 2, 1, 2, 2, 2].entries()) {
+    void worker?.close();
+    worker = scene.open([versionOf(version)], {
+      ...SLOW,
+      random,
+      ...(id < 9 && upTo(1) && { store: dyingStore(scene.store, upTo(9)) }),
+    });
+    for (const each of [id, upTo(id)]) expect(await web.send('t', 'order', each, { id: `${each}` })).toBe(true);
+    expect((await advance(upTo(20) * HOUR)).steps.length).toBeLessThan(40 + 20 * perRun);
+  }
+  await advance(4 * DAY);
+  await web.send('t', 'stop');
+  await advance(DAY);
+  const done = (name: string) =>
+    [...effects.values()].filter((one) => one.startsWith(name)).map((one) => one.slice(name.length + 1));
+  expect([done('handle').join(''), warnings]).toEqual(['0123456789', []]);
+  expect(done('charge').map(parseFloat)).toEqual([...Array(await scene.settle(web.result('t'), 100)).keys()]);
+  expect(done('fee')).toEqual(done('charge').filter((one) => one.endsWith('v2')));
+  expect(done('charge').at(-1)).toContain('v2');
+});
 
 it('different long events of equal length are not mistaken for duplicates', async () => {
   const coordinator = await start((step) => Promise.all([step.event('mail'), step.event('mail')]));
@@ -334,8 +328,6 @@ it('an event id that an earlier run has read can be used for an event of another
   expect((await advance(HOUR)).state).toBe('committed');
 });
 
-
-
 it('an event with an id that misses a deadline while no worker runs goes to the next wait', async () => {
   const run: Run = async (step) =>
     logStep(step, [await step.event('paid', { timeoutMs: HOUR }).catch(() => 'late'), await step.event('paid')]);
@@ -347,7 +339,6 @@ it('an event with an id that misses a deadline while no worker runs goes to the 
   expect(scene.log).toEqual(['late,7']);
 });
 
-
 it('an early event is accepted although a wait of the previous run has timed out', async () => {
   const coordinator = await start(async (step, round) => {
     if (round > 0) return step.sleep('rest', DAY).then(() => step.event('paid'));
@@ -357,7 +348,6 @@ it('an early event is accepted although a wait of the previous run has timed out
   await advance(2 * HOUR);
   expect(await coordinator.send('t', 'paid')).toBe(true);
 });
-
 
 it('`continueAsNew` does not carry over an event that lost a race but started a step', async () => {
   const coordinator = await start(async (step, round) => {

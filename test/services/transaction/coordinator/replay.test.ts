@@ -34,4 +34,3 @@ it.each([
 it('a step that has moved in the code is accepted until the saga calls another step of the same name', () => {
   expect(refusals({ x1: 'a1' }, 'b1 x1', 'y1 y2', 'a1 x2')).toEqual([false, false, true]);
 });
-

@@ -90,7 +90,6 @@ it('`readDecision` returns `abort` for a failed step of a committed transaction'
   expect(await Promise.all(decisions)).toEqual(['abort', 'commit']);
 });
 
-
 it('`readDecision` returns `open` for a step that is still running after the pivot', async () => {
   const kind = saga('test', (step) => step('pay', () => 1, { pivot: true }).then(() => step('ship', never)));
   await scene.open([kind]).start(kind, 't1');

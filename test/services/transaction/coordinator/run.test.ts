@@ -218,8 +218,6 @@ describe('a resumed run', () => {
     expect([end, scene.log]).toMatchObject([{ ...aborted, output: expect.stringContaining('declined') }, log]);
   });
 
-
-
   it.each<[string, Record<string, object>, SqlResponses]>([
     ['was stored by an older version', { pay: {} }, {}],
     ['is recorded only in the fence', {}, { quorate_fence: [{ branch: 'pay', operation: 'run' }] }],

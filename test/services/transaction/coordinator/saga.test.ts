@@ -272,7 +272,6 @@ it('`step` returns its result after a JSON round trip, as a replay would', async
 const cycle: unknown[] = [];
 cycle.push(cycle);
 
-
 it.each(['', '~debit', 'debit ', 'x'.repeat(101)])('a saga refuses the name %j for a step', async (name) => {
   await expect(run((step) => step(name, () => null))).rejects.toMatchObject({ cause: { code: 'invalid-option' } });
 });

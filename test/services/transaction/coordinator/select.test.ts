@@ -257,7 +257,9 @@ describe('an event that a sender of 0.4.0 stores after closeInbox', () => {
 describe('the inbox', () => {
   it('stores concurrent events once each and in order, whatever their size', async () => {
     const web = await started(cart);
-    const sends = ['a', 'b'.repeat(600_000), 'cc', 'cc', 'ddd'].map((item) => web.send('t', 'add', item, { id: item[0] }));
+    const sends = ['a', 'b'.repeat(600_000), 'cc', 'cc', 'ddd'].map((item) =>
+      web.send('t', 'add', item, { id: item[0] }),
+    );
     await scene.settle(Promise.all([...sends, web.send('t', 'checkout', null, { id: 'end' })]), MINUTE);
     const items = (await scene.settle(web.result('t'))) as string[];
     expect(items.map(({ length }) => length)).toEqual([1, 600_000, 2, 3]);

@@ -164,7 +164,6 @@ it('a renamed error keeps its class when its base class is listed too', () => {
   expect(codecFor({ FinalError, SoldOut: After }).restore(stored)).toBeInstanceOf(After);
 });
 
-
 it('an error listed in `errors` keeps all its fields, whatever their names', () => {
   const fields = { options: Array(60).fill('tea'), authorizationId: 'a', hold: { cents: 5n, until: new Date(5) } };
   const codec = codecFor({ FinalError });
@@ -232,9 +231,6 @@ it('a listed error with a cyclic field keeps its other fields', () => {
   });
 });
 
-
-
-
 it('a saga that reuses the options of another saga keeps the keys of its error classes', () => {
   const { options } = saga('first', () => null, { errors: { declined: Rooted } });
   const stored = StepErrorCodec.of(saga('second', () => null, options)).store(new Rooted('no'));
@@ -246,7 +242,6 @@ it('an error stored before its class was listed is restored as the class whose `
   const SoldOut = errorClassNamed('a');
   expect(codecFor({ SoldOut }).restore(stored)).toBeInstanceOf(SoldOut);
 });
-
 
 it('a listed error keeps a message of more than 10,000 characters', () => {
   const codec = codecFor({ FinalError });

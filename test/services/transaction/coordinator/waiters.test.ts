@@ -24,7 +24,6 @@ it('a waiter that is both aborted and rejected frees its slot only once', async 
   expect(waiters.size).toBe(1);
 });
 
-
 it('`close` rejects current and future waiters', async () => {
   const waiters = new ResultWaiters(9);
   const present = [...'aab'].map((id) => waiters.wait(id));

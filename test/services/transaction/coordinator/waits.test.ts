@@ -129,8 +129,7 @@ describe('step.event', () => {
     expect((await advance(0)).dueInMs).toBeLessThanOrEqual(0);
   });
 
-
-  it("suspends the saga until its deadline, its event or a retry", async () => {
+  it('suspends the saga until its deadline, its event or a retry', async () => {
     const store = dyingStore(scene.store, Infinity);
     const suspend = vi.fn(store.update.bind(store));
     await start(order, {}, { store: { ...store, suspend } });
@@ -262,9 +261,6 @@ describe('a deploy that removes a pending wait from a saga', () => {
     await advance(2 * HOUR);
     expect(scene.log).toEqual(['reserve', isPaid ? 'ship 5' : 'release']);
   });
-
-
-
 
   it('aborts rather than commits when the saga times out', async () => {
     await deploy(order, () => {}, { timeoutMs: DAY });

@@ -11,7 +11,10 @@ const storeWith = (calls: object) =>
 
 it('`get` reads the whole history from a member that lacks the query for single records', async () => {
   const steps = [{ name: 'pay', value: '{}' }];
-  const page = async (_: string[], withSteps: boolean) => ({ items: [{ id: 'a' }, ...(withSteps ? steps : [])], next: null });
+  const page = async (_: string[], withSteps: boolean) => ({
+    items: [{ id: 'a' }, ...(withSteps ? steps : [])],
+    next: null,
+  });
   expect(await storeWith({ page, records: refuse('unknown-function') }).get('a', ['pay'])).toEqual({ id: 'a', steps });
 });
 
@@ -34,7 +37,12 @@ it.each([
 
 it('a replicated store forwards arguments to the state, and returns its results', async () => {
   const call = vi.fn(async () => false);
-  const store = storeWith({ renew: call, update: call, listIds: (...given: []) => call(...given).then(() => []), clean: call });
+  const store = storeWith({
+    renew: call,
+    update: call,
+    listIds: (...given: []) => call(...given).then(() => []),
+    clean: call,
+  });
   await store.renew('me', [], 70);
   await store.renew('me', ['a'], 70);
   expect(await store.update('a', 3, { state: 'aborting' })).toBe(false);
@@ -57,11 +65,9 @@ it("a replicated store's list honours a limit of 0, and rounds a fractional limi
   expect(list.mock.calls).toEqual([[false, 2]]);
 });
 
-
 it('a timeout does not trigger the fallback for older members', async () => {
   await expect(storeWith({ records: refuse('timeout') }).get('a', ['pay'])).rejects.toMatchObject({ code: 'timeout' });
 });
-
 
 it('`list` omits transactions that finished or recovered between its two queries', async () => {
   const items = [
@@ -72,5 +78,3 @@ it('`list` omits transactions that finished or recovered between its two queries
   const store = storeWith({ listIds: async () => [...'abc'], page: async () => ({ items, next: null }) });
   expect(await store.list({ stuck: true })).toEqual([items[2]]);
 });
-
-
