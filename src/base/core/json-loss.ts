@@ -23,7 +23,8 @@ export function findJsonChange(value: unknown, isTyped: boolean, keepsDates = fa
   const fields = value as Readonly<Record<string, unknown>>;
   const hasToJson = typeof fields['toJSON'] === 'function';
   if (hasToJson || Object.getPrototypeOf(value) !== Object.prototype) {
-    if (keepsDates && isDate(value)) return undefined;
+    if (keepsDates && isDate(value))
+      return Number.isNaN(Number(value)) ? changeOf('an invalid Date, which comes back as null') : undefined;
     const problem = (hasToJson ? undefined : lossOf(value)) ?? (isTyped ? conversionOf(value, hasToJson) : undefined);
     if (problem !== undefined) return changeOf(problem);
     if (hasToJson || ArrayBuffer.isView(value)) return undefined;

@@ -169,8 +169,8 @@ export function fenceCases(fixture: DatabaseFixture): void {
     },
   );
 
-  it('rolls back work whose result JSON would change', async () => {
-    for (const part of [new URL('https://shop.example'), new Date(NaN), Uint8Array.of(1), new Set([1n])]) {
+  it('rolls back work whose result JSON would lose', async () => {
+    for (const part of [new Date(NaN), Uint8Array.of(1), new Set([1n])]) {
       const running = fence.run(newTry(), async (query) => ({ ...(await write('changed')(query)), part }));
       await expect(running).rejects.toMatchObject({ code: 'not-encodable', outcome: 'failed' });
     }

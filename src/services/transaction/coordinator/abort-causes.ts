@@ -13,9 +13,14 @@ const INTENDED_CODES: readonly string[] = ['final', 'time-limit', 'aborted-by-op
 
 const INVALID_CALL_CODES: readonly string[] = ['invalid-option', 'unknown-option', 'not-encodable', 'too-large'];
 
-/** Whether the saga's own code threw an error that is neither a step's, nor a `FinalError`, nor of a listed class. */
-export function isBugInSaga(definition: AnySaga, error: unknown): boolean {
-  return failuresOf(error).some((one) => storedError(one).step === undefined && !isIntended(definition, one));
+/**
+ * Whether the saga's own code threw an error that is neither a step's, nor a `FinalError`, nor of a listed class.
+ *
+ * @param stepFailures - the values that steps have thrown, which need not be errors
+ */
+export function isBugInSaga(definition: AnySaga, error: unknown, stepFailures: readonly unknown[]): boolean {
+  const isFromStep = (one: unknown): boolean => [one, ...causesOf(one)].some((cause) => stepFailures.includes(cause));
+  return failuresOf(error).some((one) => !isFromStep(one) && !isIntended(definition, one));
 }
 
 /** Whether the final error of a step says that a call or a statement is invalid, and not that a service has refused it. */

@@ -57,6 +57,7 @@ export class Execution {
   /** Steps whose outcome has not been delivered to the saga function, with their pending calls. */
   readonly #awaitedSteps = new Map<ExecutedStep, StepCall>();
   readonly #replay: Replay;
+  readonly #deliveredFailures: unknown[] = [];
   #runningCount = 0;
   #idleWaiters: (() => void)[] = [];
   #lastOrder: number;
@@ -270,7 +271,7 @@ export class Execution {
     if (this.#isReplayOnly) return;
     this.#hasThrown = true;
     const abort = (): void => void (this.#interruption ?? this.interrupt({ type: 'threw', error }));
-    if (this.#ledger.state === 'open' && isBugInSaga(this.#definition, error))
+    if (this.#ledger.state === 'open' && isBugInSaga(this.#definition, error, this.#deliveredFailures))
       this.#onBug(`its function throws: ${fullReasonOf(error)}; deploy a fixed function, or abort it`, error);
     else if (this.#replay.isComplete) this.interrupt({ type: 'threw', error });
     else void this.#track(() => this.#requireReplay().then(abort));
@@ -473,6 +474,7 @@ export class Execution {
     if ('value' in delivery) return call.resolve(wait ? this.waits.deliver(wait, delivery.value) : delivery.value);
     if (wait === undefined) this.waits.markCancellation(step, delivery.thrown);
     setErrorStep(delivery.thrown, step.label);
+    this.#deliveredFailures.push(delivery.thrown);
     call.reject(delivery.thrown);
   }
 }

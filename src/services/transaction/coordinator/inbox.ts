@@ -29,7 +29,8 @@ export class SagaInbox {
   readonly #listenedNames: Set<string>;
   #queues: ReadonlyMap<string, readonly StoredEvent[]> = new Map();
   readonly #childEndings = new Map<string, string>();
-  #recordCount = 0;
+  /** The length of the history at the last read. */
+  recordCount = 0;
 
   constructor(ledger: SagaLedger) {
     this.#ledger = ledger;
@@ -54,8 +55,8 @@ export class SagaInbox {
   }
 
   #load(records: readonly StepRecord[]): void {
-    if (records.length < this.#recordCount) return; // a later read has overtaken this one
-    this.#recordCount = records.length;
+    if (records.length < this.recordCount) return; // a later read has overtaken this one
+    this.recordCount = records.length;
     this.#queues = parseEventQueues(records);
     this.#loadChildren(records);
   }

@@ -1,7 +1,7 @@
 /** Implements `step.sleep`, `step.event`, `step.select` and `step.closeInbox` for a running saga. */
 import type { Cancel } from '../../../base/core/clock.ts';
 import { TimeoutError } from '../../../base/core/errors.ts';
-import { onDeadline } from '../../../base/waiting/index.ts';
+import { onDeadline, sleepInBackground } from '../../../base/waiting/index.ts';
 import { BEGIN } from '../records.ts';
 import { childRecordNames, MAX_AWAITED_RECORDS } from './children.ts';
 import { withSlot, eventRecordName, timesOut, type QueuedEvent } from './events.ts';
@@ -10,8 +10,11 @@ import { SagaInbox } from './inbox.ts';
 import type { SagaLedger } from './ledger.ts';
 import type { CoordinatorSettings } from './options.ts';
 import { PausedSteps } from './paused-steps.ts';
-import type { ExecutedStep } from './step.ts';
+import { MAX_IN_MEMORY_WAIT_MS, type ExecutedStep } from './step.ts';
 import type { WaitCall } from './wait-call.ts';
+
+/** A parent of many children reads at most this many records per millisecond, on average. */
+const RECORDS_PER_MS = 20;
 
 /** The parts of an `Execution` that waits use. */
 interface WaitsHost {
@@ -191,7 +194,11 @@ export class Waits {
 
   /** Cancels the steps whose event is stored, and resumes those whose child has ended. @throws as {@link begin} */
   async checkSteps(): Promise<void> {
-    [this.#stepsNeedCheck, this.#isCheckingSteps] = [false, true];
+    this.#isCheckingSteps = true;
+    // The ends of many children share one read of the history, which takes longer the more children there are.
+    if (this.paused.parents.length > MAX_AWAITED_RECORDS)
+      await sleepInBackground(this.#settings.clock, Math.min(this.inbox.recordCount / RECORDS_PER_MS, MAX_IN_MEMORY_WAIT_MS));
+    this.#stepsNeedCheck = false;
     const { parents } = this.paused;
     // A few children are read by name, so that the cost of each does not grow with the parent's history.
     if (this.#cancellable.size > 0 || parents.length > MAX_AWAITED_RECORDS)

@@ -1,6 +1,6 @@
 import type { Database } from '../../../io/sql/database.ts';
 import type { App } from '../../../services/app/app.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
 import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
 import { onAbort } from '../../../base/waiting/index.ts';
 import { defineState, type AnyState } from '../../../replication/state/define.ts';

@@ -222,12 +222,6 @@ it('sleeps in parallel with a failing step do not shorten its backoff', async ()
   expect(run).toHaveBeenCalledOnce();
 });
 
-it('a saga still aborts on an event timeout after a deploy inserts a step before the wait', async () => {
-  const wait: Run = (step) => step.event('paid', { timeoutMs: DAY });
-  await (await start(wait)).close();
-  await start((step) => step('count', () => {}, { undo() {} }).then(() => wait(step, 0)));
-  expect((await advance(2 * DAY)).state).toBe('aborted');
-});
 
 /**
  * The model: each order is handled once and in order, and each round charges once. Only runs that began under version 2

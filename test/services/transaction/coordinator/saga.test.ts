@@ -304,7 +304,7 @@ describe.each([
     ['a step', (step) => step('first', () => value)],
     ['the function', () => value],
   ])('pauses a saga if %s returns it', async (_, body) => {
-    await expect(run(body)).rejects.toMatchObject({ code: 'needs-attention', cause: { code } });
+    await expect(run(async (step) => body(step))).rejects.toMatchObject({ code: 'needs-attention', cause: { code } });
   });
 });
 

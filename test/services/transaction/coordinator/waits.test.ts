@@ -357,6 +357,7 @@ describe('backoff', () => {
   it("an operator's retry overrides retryAfterMs, both during and after the attempt", async () => {
     const store = storeWith(releasesClaim, () => otherCoordinator().operator.retry('t'));
     const { operator } = await start((step) => step('a', limited), {}, { store, pollMs: 100 });
+    await advance(200);
     await operator.retry('t');
     await advance(200);
     expect(scene.log).toHaveLength(3);
@@ -366,6 +367,7 @@ describe('backoff', () => {
     await start(failingStep, LONG_BACKOFF, {
       store: storeWith(releasesClaim, () => otherCoordinator().operator.retry('t')),
     });
+    await advance(3 * HOUR);
     expect(scene.log).toHaveLength(2);
   });
 

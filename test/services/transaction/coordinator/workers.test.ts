@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { pause } from '../../../../src/entries/core.ts';
-import { FinalError, openCoordinator, saga, type SagaStep } from '../../../../src/entries/transaction.ts';
+import { FinalError, openCoordinator, saga } from '../../../../src/entries/transaction.ts';
 import { Scene } from './scene.ts';
 
 const returning = (value: string) => saga('order', (step) => step('ship', () => value));

@@ -89,7 +89,7 @@ it.each([false, true])(
     server.before = (text) => {
       if (text.startsWith('SET CONSTRAINTS') && !pivot) void close();
     };
-    const body = async (step: SagaStep) => {
+    const body = async (step: SagaStep<number>) => {
       await step('debit', book('debit'));
       if (pivot) await step('pay', ({ signal }) => sleep(server.clock, 1000, signal), { pivot });
     };
