@@ -47,3 +47,22 @@ export function throwIfFailure(name: string, result: unknown): void {
   const outcome = status >= 400 && status < 500 ? 'failed' : 'unknown';
   throw new QuorateError('not-received', `${name} was answered with HTTP status ${status}`, { cause: result, outcome });
 }
+
+/**
+ * Throws if a response came through a redirect, which may have dropped the request body. Statuses 307 and 308 keep the
+ * body, but the response does not show which status was used.
+ *
+ * @throws QuorateError with code `not-received`
+ */
+export function throwIfRedirected(answer: unknown): void {
+  const { redirected, url } = Object(answer) as Partial<Response>;
+  if (redirected !== true) return;
+  const risk = 'after status 301, 302 or 303, fetch turns a POST into a GET without its body';
+  const remedy = "use the final URL, and pass redirect: 'manual' to fetch";
+  throw new QuorateError('not-received', `the request was redirected to ${originOf(String(url))}; ${risk}; ${remedy}`);
+}
+
+/** The scheme and host of a URL. Any other string is returned unchanged. */
+export function originOf(to: string): string {
+  return /^\w+:\/\/[^/?#]+/.exec(to)?.[0] ?? to;
+}

@@ -7,7 +7,7 @@ import type { Cancel, Clock } from '../core/clock.ts';
 import { QuorateError, TimeoutError } from '../core/errors.ts';
 import { checkNumber } from '../core/options.ts';
 import type { Report } from '../core/report.ts';
-import { throwIfFailure } from '../core/response.ts';
+import { throwIfFailure, throwIfRedirected } from '../core/response.ts';
 import { waitAtMost } from './timeout.ts';
 import { sleepInBackground } from './sleep.ts';
 import { trackLastError, onAbort, withAnySignal, type LastError } from './signals.ts';
@@ -247,6 +247,7 @@ export class Runner {
       });
       if (timeout !== undefined) throw timeout;
       if (attempt.hasSignal) attempt.signal.throwIfAborted();
+      throwIfRedirected(result);
       throwIfFailure(name, result);
       return result;
     } catch (thrown) {

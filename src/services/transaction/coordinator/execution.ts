@@ -88,7 +88,12 @@ export class Execution {
     this.#lastOrder = ledger.history.lastOrder;
     this.#stepFactory = new StepFactory(definition, ledger);
     this.#replay = new Replay(ledger.history, settings.clock);
-    this.#outcomeQueue = new OutcomeQueue(settings.nextTurn, () => this.#isParallel, this.#checkEnded);
+    this.#outcomeQueue = new OutcomeQueue(
+      settings.nextTurn,
+      () => this.#isParallel,
+      this.#checkEnded,
+      (order) => this.#replay.catchUp(order),
+    );
     const outcomes = { onStepDone: this.#onStepDone.bind(this), onStepFailed: this.#onStepFailed.bind(this) };
     this.waits = new Waits(ledger, settings, { wake: this.#checkEnded, ...outcomes });
     this.runner = new StepRunner(definition, ledger, settings, {
@@ -376,7 +381,7 @@ export class Execution {
     if (!this.#awaitedSteps.has(wait.step)) return; // it was replaced, or the saga continues as new
     const open =
       wait.type === 'sleep' ? [] : [...this.#awaitedSteps.keys()].flatMap((step) => this.#waitSteps.get(step) ?? []);
-    const problem = findRacedWait(wait, open);
+    const problem = findRacedWait(wait, open, (step) => this.#waitSteps.has(step));
     if (problem !== undefined) return this.#onBug(problem);
     this.runner.startCompensations();
     await this.waits.begin(wait, beginRecord);

@@ -22,13 +22,23 @@ export class Replay {
   readonly #uncalledLabels: Set<string>;
   /** Names of steps that were called at a different point than the history records. */
   readonly #movedSteps = new Set<string>();
-  #catchingUp: Promise<void> | undefined;
-  #onProgress: ((isCalled: boolean) => void) | undefined;
+  /** The recorded steps, latest first, each with the order of the last outcome that can precede its call. */
+  readonly #dueCalls: { readonly label: string; readonly order: number }[];
+  #nextCall: Promise<void> | undefined;
+  #onCall: ((isCalled: boolean) => void) | undefined;
+  #isStalled = false;
+  #isStopped = false;
 
   constructor(history: History, clock: Clock) {
     this.#history = history;
     this.#clock = clock;
     this.#uncalledLabels = new Set(history.labels);
+    const orderOf = (label = ''): number | undefined => history.outcomeOf(label)?.order;
+    const dueCallOf = (label: string) => ({
+      label,
+      order: orderOf(history.beginRecordOf(label)?.after) ?? orderOf(label) ?? Number.MAX_SAFE_INTEGER,
+    });
+    this.#dueCalls = Array.from(this.#uncalledLabels, dueCallOf).sort((left, right) => right.order - left.order);
   }
 
   /** Steps that have a record, and that the function has not called. */
@@ -54,19 +64,29 @@ export class Replay {
     return this.isComplete || (branch.recall !== undefined && this.#uncalledLabels.values().every(hasNoTraits));
   }
 
-  /** Resolves when the function has called all recorded steps, or none for {@link REPLAY_MS}, or after `stopWaiting`. */
-  catchUp(): Promise<void> {
-    const awaitCalls = async (): Promise<void> => {
-      const limit = { clock: this.#clock, timeoutMs: REPLAY_MS, letsProcessExit: true };
-      while (!this.isComplete)
-        if (!(await waitAtMost(limit, new Promise<boolean>((resolve) => (this.#onProgress = resolve))))) return;
-    };
-    return (this.#catchingUp ??= awaitCalls());
+  /**
+   * Waits until the function has made the calls that preceded an outcome, so that a chain which computes between its
+   * steps keeps its place in a race. Gives up if it calls no recorded step for {@link REPLAY_MS}.
+   *
+   * @param order - the outcome's order; by default, waits for all recorded steps
+   * @returns `undefined` if there is nothing to wait for
+   */
+  catchUp(order = Infinity): Promise<void> | undefined {
+    const calls = this.#dueCalls;
+    while (calls.length > 0 && !this.#uncalledLabels.has(calls.at(-1)!.label)) calls.pop();
+    if (this.#isStalled || this.#isStopped || (calls.at(-1)?.order ?? Infinity) >= order) return undefined;
+    return (this.#nextCall ??= this.#awaitCall()).then(() => this.catchUp(order));
+  }
+
+  async #awaitCall(): Promise<void> {
+    const limit = { clock: this.#clock, timeoutMs: REPLAY_MS, letsProcessExit: true };
+    this.#isStalled = !(await waitAtMost(limit, new Promise<boolean>((resolve) => (this.#onCall = resolve))));
+    this.#nextCall = undefined;
   }
 
   stopWaiting(): void {
-    this.#catchingUp = Promise.resolve();
-    this.#onProgress?.(false);
+    this.#isStopped = true;
+    this.#onCall?.(false);
   }
 
   /** Notes a call. Returns a problem if the records under its label may belong to another call. */
@@ -74,7 +94,10 @@ export class Replay {
     const [{ label, name }, history] = [step, this.#history];
     if (wait?.type === 'select' && history.hasOtherEvents(label, wait.events!))
       return `${label} began with other events; ${REMEDY}`;
-    if (this.#uncalledLabels.delete(label)) this.#onProgress?.(true);
+    if (this.#uncalledLabels.delete(label)) {
+      this.#isStalled = false;
+      this.#onCall?.(true);
+    }
     if (this.#isAmbiguous(step)) return `its parallel steps ${name} have changed their order; ${REMEDY}`;
     return undefined;
   }

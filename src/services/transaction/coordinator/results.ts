@@ -1,4 +1,6 @@
 /** Encodes the results of sagas and steps, and the values of events, as JSON for the store. */
+import { mapInstances } from '../../../base/codec/value-types.ts';
+import { isError } from '../../../base/core/reason.ts';
 import { QuorateError, type Outcome } from '../../../base/core/errors.ts';
 import { encodeValue, type StoredValue } from '../stored-value.ts';
 import type { StoredError } from './errors.ts';
@@ -30,7 +32,13 @@ const MAX_RESULT_LENGTH = 1_000_000;
  * @throws QuorateError with code `not-encodable` if JSON would lose data, or `too-large`
  */
 export function encodeResult(source: string, value: unknown, outcome: Outcome = 'unknown'): string {
-  return encode(`the result of ${source}`, value, outcome, { isTyped: false });
+  const [stored] = mapInstances([value], withErrorFields) ?? [value];
+  return encode(`the result of ${source}`, stored, outcome, { isTyped: false });
+}
+
+/** Keeps the name and message of an error, such as a reason from `Promise.allSettled`, which JSON would leave out. */
+function withErrorFields(part: object): unknown {
+  return isError(part) && !('toJSON' in part) ? { ...(part as object), name: part.name, message: part.message } : part;
 }
 
 /** Encodes the input of a saga, or the value of an event, which must come back with its type. @throws as {@link encodeResult} */

@@ -107,8 +107,8 @@ type AsStored<Value> = Value extends string | number | bigint | boolean | null |
   ? Value
   : Value extends { toJSON(...values: never[]): infer Json }
     ? Json
-    : Value extends readonly (infer Item)[]
-      ? AsStored<Item>[]
+    : Value extends readonly unknown[]
+      ? { [Index in keyof Value]: AsStored<Value[Index]> }
       : Value extends Iterable<unknown> | { readonly bodyUsed: boolean }
         ? unknown
         : { [Key in keyof Value as Value[Key] extends CallableFunction ? never : Key]: AsStored<Value[Key]> };
@@ -141,8 +141,8 @@ export interface SagaStep<Input = unknown> extends Step {
   /**
    * Takes the oldest event with one of the given names from the inbox, and waits if there is none. Resolves with `null`
    * on a timeout. Each call takes an event whether or not you await it, so do not pass it to `Promise.race`: use
-   * the option `cancelOn` of a step. The transaction needs attention if an earlier `select` is still waiting for one of
-   * these events, unless both were called together.
+   * the option `cancelOn` of a step. The transaction needs attention if an earlier `select` for one of these events
+   * is still waiting, and may have lost a race.
    *
    * @throws ClosedError after `closeInbox`
    */

@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { LIKELY_TIMESTAMP_MS } from '../../../base/waiting/retry-decision.ts';
 import type { SagaSelectOptions } from './select.ts';
-import { checkStepName, type ExecutedStep } from './step.ts';
+import { causesOf, checkStepName, type ExecutedStep } from './step.ts';
 
 /** The most event names in one `select`. */
 const MAX_SELECTED = 100;
@@ -65,15 +65,27 @@ function checkDuration(option: string, ms: number): number {
 }
 
 /**
- * Returns a problem if an earlier wait that is still open would take this call's event, as it does after it has lost a
- * race. Waits that were called together, as in `Promise.all`, take one event each.
+ * Returns a problem if an open wait would take this call's event, and may have lost a race: this call follows from a
+ * step that was called together with that wait, or from a different wait. Calls that are made together, or by parallel
+ * chains of steps, take one event each.
  */
-export function findRacedWait(wait: WaitCall, open: readonly WaitCall[]): string | undefined {
+export function findRacedWait(
+  wait: WaitCall,
+  open: readonly WaitCall[],
+  isWait: (step: ExecutedStep) => boolean,
+): string | undefined {
   const eventsOf = ({ type, name, events = [] }: Wait): readonly string[] => (type === 'event' ? [name] : events);
-  const wanted = eventsOf(wait);
-  const name = open
-    .flatMap((earlier) => (earlier.step.cause === wait.step.cause ? [] : eventsOf(earlier)))
-    .find((event) => wait.type === 'close' || wanted.includes(event));
+  const isWanted = (event: string): boolean => wait.type === 'close' || eventsOf(wait).includes(event);
+  const mayHaveLost = ({ step: earlier }: WaitCall): boolean => {
+    const shared = new Set(causesOf(earlier.cause));
+    return causesOf(wait.step.cause).some(
+      (step) => !shared.has(step) && (step.cause === earlier.cause || isWait(step)),
+    );
+  };
+  const rival = open.find((other) => other !== wait && eventsOf(other).some(isWanted) && mayHaveLost(other));
   const remedy = "instead of racing a wait, use the option timeoutMs of select, or a step's option cancelOn";
-  return name && `it asks for the event ${name} while an earlier wait is open, which would take it; ${remedy}`;
+  return (
+    rival &&
+    `it asks for the event ${eventsOf(rival).find(isWanted)} while an earlier wait is open, which would take it; ${remedy}`
+  );
 }

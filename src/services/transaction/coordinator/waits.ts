@@ -197,7 +197,10 @@ export class Waits {
     this.#isCheckingSteps = true;
     // The ends of many children share one read of the history, which takes longer the more children there are.
     if (this.paused.parents.length > MAX_AWAITED_RECORDS)
-      await sleepInBackground(this.#settings.clock, Math.min(this.inbox.recordCount / RECORDS_PER_MS, MAX_IN_MEMORY_WAIT_MS));
+      await sleepInBackground(
+        this.#settings.clock,
+        Math.min(this.inbox.recordCount / RECORDS_PER_MS, MAX_IN_MEMORY_WAIT_MS),
+      );
     this.#stepsNeedCheck = false;
     const { parents } = this.paused;
     // A few children are read by name, so that the cost of each does not grow with the parent's history.

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { isError } from '../../../base/core/reason.ts';
-import { failedStatusOf, retryAfterHeaderOf } from '../../../base/core/response.ts';
+import { failedStatusOf, retryAfterHeaderOf, throwIfRedirected } from '../../../base/core/response.ts';
 import { parseRetryAfter, systemRandom } from '../../../base/core/system.ts';
 import { tracingChannel, type TracedWork } from '../../../io/requests/traced.ts';
 
@@ -64,25 +64,6 @@ export function throwIfErrorResponse(answer: unknown, clock: Clock): void {
   throw requestedMs === undefined
     ? error
     : Object.assign(error, { retryAfterMs: Math.min(requestedMs, MAX_RETRY_AFTER_MS) });
-}
-
-/**
- * Throws if a response came through a redirect, which may have dropped the request body. Statuses 307 and 308 keep the
- * body, but the response does not show which status was used.
- *
- * @throws QuorateError with code `not-received`
- */
-export function throwIfRedirected(answer: unknown): void {
-  const { redirected, url } = Object(answer) as Partial<Response>;
-  if (redirected !== true) return;
-  const risk = 'after status 301, 302 or 303, fetch turns a POST into a GET without its body';
-  const remedy = "use the final URL, and pass redirect: 'manual' to fetch";
-  throw new QuorateError('not-received', `the request was redirected to ${originOf(String(url))}; ${risk}; ${remedy}`);
-}
-
-/** The scheme and host of a URL. Any other string is returned unchanged. */
-export function originOf(to: string): string {
-  return /^\w+:\/\/[^/?#]+/.exec(to)?.[0] ?? to;
 }
 
 /** Caps a receiver's `Retry-After` at an hour, so that a wrong value cannot block a key permanently. */

@@ -1,3 +1,4 @@
+import { originOf } from '../../../base/core/response.ts';
 import { callListeners } from '../../../base/core/call-listener.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
@@ -8,7 +9,7 @@ import type { DriverQuery } from '../../../io/sql/query.ts';
 import { readTableOption } from '../../../io/sql/table.ts';
 import { BACK_OFF, checkRetryDelays, failureReporter, HOUR, MINUTE, SECOND, type Pauses } from './failures.ts';
 import { MessageTable, NEVER, encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.ts';
-import { throwIfErrorResponse, originOf, randomId, type FailingMessage } from './message.ts';
+import { throwIfErrorResponse, randomId, type FailingMessage } from './message.ts';
 import { Relay, RELAY_KEYS, type RelayOptions, type RelayWork } from './relay.ts';
 
 /** Options of {@link Notifications}. */

@@ -77,6 +77,35 @@ it('an unchanged saga continues if one chain computes between its steps while an
   expect([(await deploy(run, 3)).state, scene.problems]).toEqual(['committed', []]);
 });
 
+it('a race keeps its winner in a replay if the winner computes between its steps', async () => {
+  const run: Run = async (step) => {
+    const quick = step('ask a', () => {})
+      .then(compute(50))
+      .then(() => step('quote a', () => 'a'));
+    const winner = await Promise.race([quick, step('quote b', () => compute(500)().then(() => 'b'))]);
+    await step.sleep('rest', 3 * MINUTE);
+    return winner;
+  };
+  await deploy(run);
+  expect((await deploy(run)).output).toBe('{"value":"a"}');
+});
+
+it('the selects of parallel chains keep their order in a replay if one chain computes', async () => {
+  const ask = (step: SagaStep, name: string, stepMs: number, computeMs: number) =>
+    step(name, compute(stepMs))
+      .then(compute(computeMs))
+      .then(() => step.select({ events: [name], timeoutMs: 3 * MINUTE }));
+  const run: Run = (step) => Promise.all([ask(step, 'a', 0, 50), ask(step, 'b', 500, 0)]);
+  await deploy(run);
+  expect([(await deploy(run)).state, scene.problems]).toEqual(['committed', []]);
+});
+
+it('parallel chains of steps may select the same event', async () => {
+  const ask = (step: SagaStep, name: string) =>
+    act(step, name).then(() => step.select({ events: ['ok'], timeoutMs: MINUTE }));
+  expect((await deploy((step) => Promise.all([ask(step, 'a'), ask(step, 'b')]))).state).toBe('committed');
+});
+
 it('the problem of a saga that leaves its history after a restored error names the unknown class', async () => {
   const release = (): Run => {
     class SoldOut extends FinalError {}
@@ -135,13 +164,21 @@ describe('a wait that has lost a race', () => {
 
   it.each<[string, Run, Run]>([
     ['select', select, select],
+    ['select, also inside a helper', (step) => act(step, 'ask').then(() => select(step)), select],
     ['closeInbox', select, (step) => step.closeInbox()],
     ['step.event', event, event],
   ])('pauses the saga at the next %s', async (_, first, second) => {
     const { problem } = await deploy((step) =>
-      Promise.race([first(step), step.sleep('grace', 0)]).then(() => second(step)),
+      Promise.race([first(step), step.sleep('grace', 500)]).then(() => second(step)),
     );
     expect(problem).toContain('the event paid while an earlier wait is open');
+  });
+
+  it('pauses the saga at the next select if a step has won', async () => {
+    const { problem } = await deploy((step) =>
+      Promise.race([select(step), act(step, 'work')]).then(() => select(step)),
+    );
+    expect(problem).toContain('earlier wait is open');
   });
 
   it('does not pause a wait for another event', async () => {
@@ -195,6 +232,13 @@ describe('values', () => {
     await scene.clock.run(MINUTE);
     await coordinator.send('t', 'paid', at);
     expect(await scene.settle(result)).toEqual([at, { at }, { at }, at, at]);
+  });
+
+  it('a result keeps the message of an error from `Promise.allSettled`', async () => {
+    const { output } = await deploy((step) =>
+      Promise.allSettled([step('pay', () => Promise.reject(new FinalError('no')))]),
+    );
+    expect(JSON.parse(output!)).toMatchObject({ value: [{ reason: { message: 'no', code: 'final' } }] });
   });
 
   it('`start` recognizes the input that 1.1.0 stored for the same date', async () => {

@@ -222,7 +222,6 @@ it('sleeps in parallel with a failing step do not shorten its backoff', async ()
   expect(run).toHaveBeenCalledOnce();
 });
 
-
 /**
  * The model: each order is handled once and in order, and each round charges once. Only runs that began under version 2
  * take a fee. This holds through redeliveries, crashes after any write, a deploy and its rollback.
