@@ -19,6 +19,7 @@ it('Runner starts handlers in order, and yields to the event loop every 10 ms', 
 
 it.each([
   [new Error('declined'), 'declined'],
+  [Object.defineProperty(new Response(), 'redirected', { value: true }), 'was redirected'],
   [new Response(null, { status: 404 }), 'the handler was answered with HTTP status 404'],
 ])('an attempt fails if its handler returns %o', async (result, message) => {
   const runner = new Runner({ name: 'the handler', clock: systemClock, timeoutMs: Infinity, report: vi.fn() });

@@ -96,14 +96,13 @@ function isIntact(column: string, actual: unknown): boolean {
 
 /** The columns that the result of a handler may lose its type in. The type of `work` rejects a declared one. */
 const HAVE_METHODS = ['class instance', 'object with toJSON', 'URL'];
+/** Fenced work may return whatever its driver does, so it is refused only if data would be lost. */
+const FENCE_EXCEPTIONS = [...HAVE_METHODS, 'undefined in an array', 'empty Map'];
 const RESULT_EXCEPTIONS = {
   'Jobs: a result': HAVE_METHODS,
   'Tasks: a result': HAVE_METHODS,
-  'Inbox BranchFence: a result, at the first call and at a repeat': [
-    ...HAVE_METHODS,
-    'undefined in an array',
-    'empty Map',
-  ],
+  'inDatabase: a result, at the first call and at a repeat': FENCE_EXCEPTIONS,
+  'Inbox BranchFence: a result, at the first call and at a repeat': FENCE_EXCEPTIONS,
 };
 
 let tripCount = 0;

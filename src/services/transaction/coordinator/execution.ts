@@ -92,7 +92,7 @@ export class Execution {
       settings.nextTurn,
       () => this.#isParallel,
       this.#checkEnded,
-      (order) => this.#replay.catchUp(order),
+      (order) => this.#replay.awaitMissingCall(order),
     );
     const outcomes = { onStepDone: this.#onStepDone.bind(this), onStepFailed: this.#onStepFailed.bind(this) };
     this.waits = new Waits(ledger, settings, { wake: this.#checkEnded, ...outcomes });
@@ -284,7 +284,7 @@ export class Execution {
 
   /** Gives the function time to call its remaining recorded steps, and stops it if it does not. */
   async #requireReplay(): Promise<void> {
-    await this.#replay.catchUp();
+    for (let call; (call = this.#replay.awaitMissingCall());) await call;
     this.#onBug(this.#replay.skippedSteps);
   }
 

@@ -27,21 +27,21 @@ export class OutcomeQueue {
   readonly #nextTurn: () => Promise<void>;
   readonly #isParallel: () => boolean;
   readonly #onIdle: () => void;
-  readonly #catchUp: (order: number) => Promise<void> | undefined;
+  readonly #delayOf: (order: number) => Promise<void> | undefined;
   readonly #waiting: { readonly order: number; readonly deliver: () => void }[] = [];
   #isIdle = true;
 
   /**
    * @param isParallel - whether the saga function has run steps concurrently
-   * @param catchUp - delays an outcome until the function is ready for it
+   * @param delayOf - returns a promise while the function is not ready for an outcome
    */
   constructor(
     nextTurn: () => Promise<void>,
     isParallel: () => boolean,
     onIdle: () => void,
-    catchUp: (order: number) => Promise<void> | undefined,
+    delayOf: (order: number) => Promise<void> | undefined,
   ) {
-    this.#catchUp = catchUp;
+    this.#delayOf = delayOf;
     this.#nextTurn = nextTurn;
     this.#isParallel = isParallel;
     this.#onIdle = onIdle;
@@ -66,7 +66,7 @@ export class OutcomeQueue {
   }
 
   readonly #next = (): void => {
-    const delay = this.#waiting[0] && this.#catchUp(this.#waiting[0].order);
+    const delay = this.#waiting[0] && this.#delayOf(this.#waiting[0].order);
     if (delay !== undefined) return void delay.then(() => this.#scheduleNext());
     const next = this.#waiting.shift();
     this.#isIdle = next === undefined;

@@ -65,17 +65,17 @@ export class Replay {
   }
 
   /**
-   * Waits until the function has made the calls that preceded an outcome, so that a chain which computes between its
-   * steps keeps its place in a race. Gives up if it calls no recorded step for {@link REPLAY_MS}.
+   * Waits for the function's next recorded call, if it still owes one that preceded an outcome. So a chain that computes
+   * between its steps keeps its place in a race. Gives up after {@link REPLAY_MS}.
    *
-   * @param order - the outcome's order; by default, waits for all recorded steps
+   * @param order - the outcome's order; by default, all recorded steps count
    * @returns `undefined` if there is nothing to wait for
    */
-  catchUp(order = Infinity): Promise<void> | undefined {
+  awaitMissingCall(order = Infinity): Promise<void> | undefined {
     const calls = this.#dueCalls;
     while (calls.length > 0 && !this.#uncalledLabels.has(calls.at(-1)!.label)) calls.pop();
     if (this.#isStalled || this.#isStopped || (calls.at(-1)?.order ?? Infinity) >= order) return undefined;
-    return (this.#nextCall ??= this.#awaitCall()).then(() => this.catchUp(order));
+    return (this.#nextCall ??= this.#awaitCall());
   }
 
   async #awaitCall(): Promise<void> {
