@@ -79,7 +79,8 @@ export default {
       'UnlessMethods',
       'AsStored',
       'Main',
-      'RetryOptions',
+      'BrowsePosition',
+      'BrowseQuery',
     ],
     // of the machines of quorate/transaction/commit
     ...['Prepare', 'Voted', 'Begin', 'PromiseReply', 'Propose', 'AcceptedReply', 'Refused', 'End', 'Ended', 'Forget'],

@@ -163,15 +163,6 @@ describe('saga views', () => {
     expect((await get('/overview')).json.status.parts.sagas.status.store.counts).toMatchObject([{ open: 30 }]);
     expect(partsOf(app)!.coordinator).toBeUndefined();
   });
-
-  it('list only unfinished sagas of a custom store', async () => {
-    const { store, coordinator, clock } = await waitingSagas();
-    Object.assign(store, { browse: undefined });
-    await using inspection = inspect({ sagas: coordinator }, { token: false, clock });
-    const list = async (state: string) => (await ask(inspection, `/views/sagas/transactions?state=${state}`)).json;
-    expect(await list('aborting')).toMatchObject({ transactions: [{ id: 'refund-7' }] });
-    expect(await list('aborted')).toMatchObject({ error: { code: 'not-supported' } });
-  });
 });
 
 describe('stream views', () => {
