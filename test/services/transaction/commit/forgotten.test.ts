@@ -71,3 +71,14 @@ describe.each<AnyCommitProtocol>([twoPhaseCommit(), threePhaseCommit(), paxosCom
     });
   },
 );
+
+it('a two-phase coordinator reports an abort if one participant prepares after a forgetful one has refused', () => {
+  const protocol = twoPhaseCommit();
+  const machine = protocol.create('c', protocol.initialState('c'));
+  const about = { transaction: 't', attempt: 5 };
+  machine.step({ type: 'command', command: { type: 'commit', ...about, participants } }, 0);
+  const refusal = { type: 'vote', ...about, vote: 'no', outcome: 'unknown', forgetful: true } as const;
+  machine.step({ type: 'message', from: 'a', message: refusal }, 0);
+  machine.step({ type: 'message', from: 'b', message: { type: 'vote', ...about, vote: 'yes' } }, 0);
+  expect(machine.take().outputs).toMatchObject([{ output: { type: 'decided', decision: 'aborted' } }]);
+});

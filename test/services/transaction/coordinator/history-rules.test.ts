@@ -1,5 +1,6 @@
 import { beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
 import { FinalError, saga, type SagaStep } from '../../../../src/entries/transaction.ts';
 import { branchKinds, type BranchKind } from '../../../../src/services/transaction/branch.ts';
 import { Scene } from './scene.ts';
@@ -48,6 +49,30 @@ describe('a release without a new version', () => {
       problem: expect.stringContaining('no longer calls'),
     });
     expect([(await deploy(inTurn('charge rest ship'))).state, scene.log]).toEqual(['committed', ['charge', 'ship']]);
+  });
+
+  it('that throws a `FinalError` before a passed step pauses the saga', async () => {
+    await deploy(inTurn('charge rest'));
+    expect((await deploy(() => Promise.reject(new FinalError('no')))).state).toBe('open');
+  });
+
+  it('that renames a passed step does not run it again, even if its branch can recall results', async () => {
+    const release =
+      (name: string): Run =>
+      (step) => {
+        const branch = { run: scene.logAction(name), recall: async () => null };
+        return step(name, branch).then(() => inTurn('rest')(step));
+      };
+    await deploy(release('charge'));
+    await deploy(release('bill'));
+    expect(scene.log).toEqual(['charge']);
+  });
+
+  it('that renames a step that 0.1.0 recorded does not run it again', async () => {
+    await scene.store.create({ id: 't', name: 'order', input: '{}', dueInMs: 0 });
+    await scene.store.update('t', 1, { steps: [{ name: 'charge', value: '{"order":1,"claim":1}' }] });
+    const { problem } = await deploy(inTurn('bill'));
+    expect([problem, scene.log]).toEqual([expect.stringContaining('no longer calls charge'), []]);
   });
 
   it('may change the steps that the saga has not reached', async () => {
@@ -106,6 +131,12 @@ it('parallel chains of steps may select the same event', async () => {
   expect((await deploy((step) => Promise.all([ask(step, 'a'), ask(step, 'b')]))).state).toBe('committed');
 });
 
+it('two selects that are called together after a sleep may wait for the same event', async () => {
+  const select = (step: SagaStep) => step.select({ events: ['ok'], timeoutMs: MINUTE });
+  const { state } = await deploy((step) => step.sleep('rest', 0).then(() => Promise.all([select(step), select(step)])));
+  expect(state).toBe('committed');
+});
+
 it('the problem of a saga that leaves its history after a restored error names the unknown class', async () => {
   const release = (): Run => {
     class SoldOut extends FinalError {}
@@ -139,6 +170,11 @@ describe.each<BranchKind>(['XA', 'AT', 'held'])('a saga that holds the locks of 
     expect([state, scene.log]).toEqual(['aborted', ['unlock']]);
   });
 
+  it('does not pause if its function throws before it reaches the branch again', async () => {
+    await deploy((step) => lock(step).then(() => step.sleep('rest', 3 * MINUTE)));
+    expect((await deploy(bug)).state).not.toBe('open');
+  });
+
   it('pauses if its function no longer calls a pivot that may have happened', async () => {
     const release =
       (name: string): Run =>
@@ -151,6 +187,37 @@ describe.each<BranchKind>(['XA', 'AT', 'held'])('a saga that holds the locks of 
   it('confirms the branch if it has a bug after its pivot', async () => {
     await deploy((step) => lock(step).then(() => step('pay', () => {}, { pivot: true }).then(bug)));
     expect(scene.log).toEqual(['confirm']);
+  });
+});
+
+it.each<[string, BranchKind, () => unknown]>([
+  ['an `inDatabase` step, which keeps no locks', 'inDatabase', () => {}],
+  ['an XA branch that was refused', 'XA', () => Promise.reject(new FinalError('no'))],
+])('a bug pauses a saga after %s', async (_, kind, run) => {
+  const branch = { run, cancel() {} };
+  branchKinds.set(branch, kind);
+  expect((await deploy((step) => step('write', branch).then(bug, bug))).state).toBe('open');
+});
+
+it("a saga aborts if its function throws a step's error as the cause of its own", async () => {
+  const { state } = await deploy((step) =>
+    step('pay', () => Promise.reject(new Error('down')), { maxAttempts: 1 }).catch((cause: unknown) => {
+      throw new Error('the payment failed', { cause });
+    }),
+  );
+  expect(state).toBe('aborted');
+});
+
+describe('a step that makes an invalid call', () => {
+  const invalid = () => new QuorateError('invalid-option', 'no such currency');
+
+  it.each([
+    ['pauses the saga by default', invalid, {}, 'open'],
+    ['aborts the saga if it throws a `FinalError`', () => new FinalError('no', { cause: invalid() }), {}, 'aborted'],
+    ['aborts the saga if `isFinal` accepts the error', invalid, { isFinal: () => true }, 'aborted'],
+    ['aborts the saga after `maxAttempts`', invalid, { maxAttempts: 1 }, 'aborted'],
+  ])('%s', async (_, errorOf, options, state) => {
+    expect((await deploy((step) => step('pay', () => Promise.reject(errorOf()), options))).state).toBe(state);
   });
 });
 

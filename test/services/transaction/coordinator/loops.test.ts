@@ -307,6 +307,18 @@ it('events that a saga has read do not count against the limit of unread events'
   expect(await coordinator.send('t', 'mail', 0, { id: 'more' })).toBe(true);
 });
 
+it('the limit of unread events counts from the last of several events that a saga has read', async () => {
+  const coordinator = await start(async (step) => {
+    await step.event('mail');
+    await step.event('mail');
+    await step.sleep('rest', DAY);
+  });
+  await storeMail(1001);
+  await coordinator.operator.retry('t');
+  await advance(2 * HOUR);
+  expect(await coordinator.send('t', 'mail', 0, { id: 'more' })).toBe(true);
+});
+
 it('a redelivered event is acknowledged while its queue is full', async () => {
   const coordinator = await start((step) => step.sleep('rest', DAY));
   await storeMail(1000);

@@ -75,3 +75,12 @@ it.each([
     protocol.replay(state, protocol.parseRecord(record)!);
   expect(protocol.outcome!(state, 't')).toBeUndefined();
 });
+
+it('a leader that has heard from a forgetful node does not report an abort, after a restart from the checkpoint', () => {
+  const machine = protocol.create('c', protocol.initialState('c'));
+  const { message, ...input } = end('aborted');
+  machine.step({ ...input, message: { ...message, forgetful: true } }, 0);
+  const state = protocol.initialState('c');
+  for (const record of protocol.recordsOf(machine.state())) protocol.replay(state, protocol.parseRecord(record)!);
+  expect(protocol.outcome!(state, 't')).toBeUndefined();
+});

@@ -240,6 +240,28 @@ describe('a RabbitMQ consumer', () => {
     expect(connections[0]!.calls).toEqual(['prefetch 32']);
   });
 
+  it('does not acknowledge a dead letter whose copy is still unconfirmed after `drainMs`', async () => {
+    const consumer = await consume(refuseA1, { drainMs: 200 });
+    connections[0]!.deliver('a1');
+    await advance();
+    await Promise.all([consumer.close(), advance(11_000)]);
+    expect([connections[0]!.calls, consumer.status().dead]).toEqual([['prefetch 32'], 0]);
+  });
+
+  it.each([
+    ['the header CC, which would route it to other queues', { headers: { CC: ['bills'] } }, 'bills'],
+    ['its expiration, which would delete it', { expiration: '60000' }, '60000'],
+    ['its user id, which the broker would refuse', { userId: 'shop' }, 'shop'],
+  ])('copies a dead letter without %s', async (_, properties, dropped) => {
+    const [subscribe, publish] = [vi.spyOn(MockAmqp.prototype, 'consume'), vi.spyOn(MockAmqp.prototype, 'publish')];
+    onTestFinished(() => [subscribe, publish].forEach((spy) => spy.mockRestore()));
+    await consume(refuseA1);
+    subscribe.mock.calls[0]![1]({ content: Buffer.from('1'), properties: { messageId: 'a1', ...properties } });
+    await advance();
+    connections[1]!.confirms[0]!(null);
+    expect(JSON.stringify(publish.mock.calls[0]![3])).not.toContain(dropped);
+  });
+
   it('handles a redelivered message once per queue, and acknowledges every delivery', async () => {
     for (const queue of ['orders', 'bills', 'orders']) await consume(record, { queue });
     for (const connection of connections) connection.deliver('a1', 'a1');

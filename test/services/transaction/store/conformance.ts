@@ -305,6 +305,13 @@ export function storeConformance(
 
     const records = (...names: string[]) => names.map((one) => ({ name: one, value: '{}' }));
 
+    it('`get` returns the named step records that exist', async () => {
+      await create();
+      await store.update(id, 1, { steps: records('a', 'b', 'c') });
+      const { steps } = (await store.get(id, ['a', 'missing', 'c']))!;
+      expect(steps).toEqual(expect.arrayContaining(records('a', 'c')));
+    });
+
     it('`woken` returns the transactions that have one of their own wakeOn records', async () => {
       for (const end of 'abc') await create(id + end).then(() => store.update(id + end, 1, { steps: records(end) }));
       const waits = Object.entries({ a: 'xa', b: 'ac', c: 'c', d: 'd' }).map(([end, names]) => ({

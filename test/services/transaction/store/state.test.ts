@@ -74,6 +74,13 @@ it('large transactions are listed and claimed in pages', async () => {
   expect(Math.max(...answers.map(({ length }) => length))).toBeLessThan(301_000);
 });
 
+it('`get` returns named step records that do not fit into one page', async () => {
+  const steps = [...'abc'].map((name) => ({ name, value: 'x'.repeat(100_000) }));
+  await store.create({ id: 'wide', name: 'wide', input: '', dueInMs: 60_000 });
+  await store.update('wide', 1, { steps });
+  expect((await store.get('wide', [...'abc']))!.steps.map(({ name }) => name)).toEqual([...'abc']);
+});
+
 it('`restart` keeps the records of a transaction whose id has the same prefix', async () => {
   const steps = [{ name: 'pay', value: '{}' }];
   for (const id of ['loop', 'loop2']) {
