@@ -9,8 +9,7 @@ const files = readdirSync('src', { recursive: true, encoding: 'utf8' })
 const OLD_VERSION =
   /\b(?:versions?|releases?|quorate)(?: up to)? (?:0\.[1-4]|1\.[01])\b|(?<![\d.])(?:0\.[1-4]|1\.[01])\.0(?!\.?\d)/i;
 
-/** `Compatibility:` marks code that has yet to be deleted, or to get one of the other two. */
-const MARKER = /Stored format:|Previous release:|Compatibility:/;
+const MARKER = /Stored format:|Previous release:/;
 
 /** The comments of a file, each joined into one line. */
 function commentsOf(text: string): string[] {
@@ -24,6 +23,10 @@ it('each comment that names an old version of quorate has a marker that says why
     .filter(({ comment }) => OLD_VERSION.test(comment));
   expect(mentions.length).toBeGreaterThan(0);
   expect(mentions.filter(({ comment }) => !MARKER.test(comment))).toEqual([]);
+});
+
+it('no code is deprecated, or kept for old programs', () => {
+  expect(files.filter(({ text }) => /Compatibility:|@deprecated/.test(text)).map(({ file }) => file)).toEqual([]);
 });
 
 it('only `base/waiting` asks whether timers may be lost', () => {

@@ -4,7 +4,7 @@ import { Cache } from '../../../src/entries/cache.ts';
 import { Mutex } from '../../../src/entries/coordination.ts';
 import { TimeoutError } from '../../../src/entries/core.ts';
 import { RequestScheduler, Retry, TimeLimit, wrap } from '../../../src/entries/resilience.ts';
-import { saga } from '../../../src/entries/transaction.ts';
+import { FinalError, saga } from '../../../src/entries/transaction.ts';
 
 const never = () => new Promise<never>(() => {});
 
@@ -20,7 +20,7 @@ async function openMemoryApp() {
   return app;
 }
 
-const declined = saga('declined', () => Promise.reject(new Error('no funds')));
+const declined = saga('declined', () => Promise.reject(new FinalError('no funds')));
 
 it('the timeout of a TimeLimit has the caller in its stack', () =>
   expectCallerInStack('timeout', () => new TimeLimit({ timeoutMs: 1 }).run(never)));

@@ -7,7 +7,6 @@ import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { Aggregate, openMemoryProjection, toStream, type Streams } from '../../../src/entries/stream.ts';
 import * as t from '../../../src/entries/transaction.ts';
-import { isQuorateError } from '../../../src/entries/core.ts';
 import { edit, type Trip, type Trips, type Value } from './rule.ts';
 
 type Open<Engine> = (trip: Trip) => Engine | Promise<Engine>;
@@ -162,11 +161,6 @@ async function relayed(start: (send: (message: { body: unknown }) => void) => t.
   return await promise;
 }
 
-/** Compatibility: `JSON.stringify` refuses a bigint in a message with its own `TypeError`. */
-function asRefusal(error: unknown): never {
-  throw error instanceof TypeError && !isQuorateError(error) ? new t.FinalError(error.message) : error;
-}
-
 /** Other systems read a body, so it is sent as plain JSON: a `Date` becomes its ISO string, and methods are dropped. */
 const SENT_AS_JSON = ['Date', 'URL', 'class instance', 'object with toJSON'];
 export const BODY_EXCEPTIONS = { 'Outbox: a body': SENT_AS_JSON, 'Notifications: a body': SENT_AS_JSON };
@@ -183,13 +177,13 @@ export const tableTrips = (open: () => t.Database): Trips => ({
   async 'Outbox: a body'(trip) {
     const outbox = await withTable(new t.Outbox(open(), { table: `outbox_${trip.name}` }));
     const add = (query: t.Query) => trip.write((body) => outbox.add(query, { key: 'k', body }));
-    await open().transaction(add).catch(asRefusal);
+    await open().transaction(add);
     trip.see(await relayed((send) => outbox.relay(send)));
   },
   async 'Notifications: a body'(trip) {
     const notifications = await withTable(new t.Notifications(open(), { table: `notices_${trip.name}` }));
     const add = (query: t.Query) => trip.write((body) => notifications.add(query, { to: 'a', about: 'k', body }));
-    await open().transaction(add).catch(asRefusal);
+    await open().transaction(add);
     trip.see(await relayed((send) => notifications.relay(send)));
   },
 });

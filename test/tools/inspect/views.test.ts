@@ -4,7 +4,6 @@ import { FinalError, saga } from 'quorate/transaction';
 import { partsOf } from '../../../src/services/app/create-app.ts';
 import { operatorStores } from '../../../src/services/transaction/coordinator/operator.ts';
 import { QueuesFixture } from '../queues.ts';
-import { waitingSagas } from '../sagas.ts';
 import { ask } from './ask.ts';
 import { openIncident } from './incident.ts';
 
