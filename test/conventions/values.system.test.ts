@@ -81,17 +81,20 @@ function oncePerRow<Engine extends { close(): unknown }>(open: () => Engine | Pr
 
 onEachDatabase('values', (host) => {
   const openStore = () => sqlStore({ database: host.database });
-  testTrips({
-    ...services.jobTrips(oncePerRow(() => sqlJobs({ database: host.database }))),
-    ...services.streamTrips(oncePerRow(() => sqlStreams({ database: host.database }))),
-    ...services.storeTrips(oncePerRow(openStore)),
-    ...services.sagaTrips(async () => {
-      const table = new TransactionTable(host.database);
-      await table.createTables();
-      return table;
-    }),
-    ...(host.dialect !== 'sqlite' && services.tableTrips(() => host.database)),
-  });
+  testTrips(
+    {
+      ...services.jobTrips(oncePerRow(() => sqlJobs({ database: host.database }))),
+      ...services.streamTrips(oncePerRow(() => sqlStreams({ database: host.database }))),
+      ...services.storeTrips(oncePerRow(openStore)),
+      ...services.sagaTrips(async () => {
+        const table = new TransactionTable(host.database);
+        await table.createTables();
+        return table;
+      }),
+      ...(host.dialect !== 'sqlite' && services.tableTrips(() => host.database)),
+    },
+    services.BODY_EXCEPTIONS,
+  );
   services.testStoredBytes(openStore);
   if (host.dialect === 'postgres')
     describe('connectPostgres', () =>

@@ -17,8 +17,8 @@ onEachServer('a saga with two XA branches', (here) => {
       statements.push(text);
       const result = await run();
       // The last query that a coordinator runs at startup. On MariaDB, each read ends with a COMMIT.
-      const hasCounted = statements.some((sent) => sent.includes('DISTINCT name'));
-      if (hasCounted && text.includes(here.dialect === 'postgres' ? 'DISTINCT name' : 'COMMIT')) isAtRest.come();
+      const hasCleaned = statements.some((sent) => sent.includes('due < 0 AND'));
+      if (hasCleaned && text.includes(here.dialect === 'postgres' ? 'due < 0 AND' : 'COMMIT')) isAtRest.come();
       return result;
     };
     const database = intercept(here.database, note, new VirtualClock());
