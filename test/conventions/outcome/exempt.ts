@@ -22,6 +22,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     Settings.history Shards.ownerOf SharedRateLimiter.look StoreSchedule.info Stream.groups Stream.status
     StreamTransport.connected Streams.streams Task.gather Tasks.failed Tasks.get TransactionOperator.count
     TransactionOperator.get TransactionOperator.list TransactionTable.count TransactionTable.get TransactionTable.list
+    TransactionTable.browse TransactionTable.endedAmong
     TransactionTable.overdueNames TransactionTable.woken WaitingQueue.wait XaBranches.prepared XaBranches.settled
     capacity checkSeed inspectFileJournal listAt load optimalStrategy readKeyFile
     drained sleepInBackground storeStatus`,
@@ -58,6 +59,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     MemoryTransactionStore.clean MemoryTransactionStore.count MemoryTransactionStore.create MemoryTransactionStore.get
     MemoryTransactionStore.list MemoryTransactionStore.overdueNames MemoryTransactionStore.renew
     MemoryTransactionStore.restart MemoryTransactionStore.suspend MemoryTransactionStore.update
+    MemoryTransactionStore.browse MemoryTransactionStore.endedAmong
     MemoryTransactionStore.woken SegmentFiles.list SegmentFiles.read SegmentFiles.remove
     SegmentFiles.sync SegmentFiles.truncate SegmentFiles.write SnapshotStore.get StreamEngine.append
     StreamEngine.append.untilFree StreamEngine.bounds StreamEngine.boundsOf StreamEngine.deduplicationWindowMs
@@ -65,6 +67,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     StreamEngine.read StreamEngine.readKey StreamEngine.sweep StreamEngine.trim StreamEngine.trimmedTime
     TransactionStore.claim TransactionStore.clean TransactionStore.count TransactionStore.create TransactionStore.get
     TransactionStore.list TransactionStore.overdueNames TransactionStore.renew TransactionStore.restart
+    TransactionStore.browse TransactionStore.endedAmong
     TransactionStore.suspend TransactionStore.update TransactionStore.woken`,
   'the library calls it, and the user implements it': `
     ConfigSource.read Saga.run SessionReplicaOptions.settle StandardSchema.~standard.validate StateMachine.apply

@@ -53,11 +53,12 @@ export function jointCases(fixture: DatabaseFixture): void {
 
   /** Opens a coordinator that does no background work for the duration of the test. */
   const openQuiet = async (makeSaga: (database: Database) => AnySaga, interceptor: Interceptor) => {
+    let polls = 0;
     let rest = (): void => {};
     const isAtRest = new Promise<void>((resolve) => (rest = resolve));
     const database = intercept(fixture.database, async (text, run) => {
       const result = await interceptor(text, run);
-      if (text.includes('due < 0 AND')) rest(); // the last query that a coordinator runs at startup
+      if (text.includes('due > 0 AND due <=') && ++polls === 2) rest(); // one poll when it opens, and one for `work`
       return result;
     });
     const [store, kind] = [new TransactionTable(database), makeSaga(database)];

@@ -16,9 +16,9 @@ onEachServer('a saga with two XA branches', (here) => {
     const note = async (text: string, run: () => Promise<unknown>): Promise<unknown> => {
       statements.push(text);
       const result = await run();
-      // The last query that a coordinator runs at startup. On MariaDB, each read ends with a COMMIT.
-      const hasCleaned = statements.some((sent) => sent.includes('due < 0 AND'));
-      if (hasCleaned && text.includes(here.dialect === 'postgres' ? 'due < 0 AND' : 'COMMIT')) isAtRest.come();
+      // A new coordinator polls once when it opens, and once for `work`. On MariaDB, each read ends with a COMMIT.
+      const hasPolled = statements.filter((sent) => sent.includes('due > 0 AND due <=')).length === 2;
+      if (hasPolled && text.includes(here.dialect === 'postgres' ? 'due > 0 AND due <=' : 'COMMIT')) isAtRest.come();
       return result;
     };
     const database = intercept(here.database, note, new VirtualClock());

@@ -48,7 +48,7 @@ const unstarted = saga('unstarted', (step, input) => step('echo', () => input));
 
 export const stored = [
   ...[/subscription~v2/, /~run/, /bill ?~\d+\.\d+/, /~event paid ~3/, 'firstToken', 'received', 'sequence', 'slot'],
-  ...['replaces', 'untilAgeMs', 'bigints', 'dates', 'listed', 'isWhole'],
+  ...['untilAgeMs', 'bigints', 'dates', 'listed'],
 ];
 
 export async function make({ sagas }) {
@@ -59,8 +59,10 @@ export async function make({ sagas }) {
   await sagas.start(reminder, 'reminder');
   await sagas.start(purchase, 'purchase', AMOUNT);
   await sagas.start(shipment, 'shipment');
+  // Up to 1.1.0, the second wait of `reminder` replaces the first. Later releases pause it.
+  const isSuspended = ({ dueInMs, problem }) => dueInMs > 60_000 || problem?.includes('an earlier wait is open');
   for (const id of ['subscription', 'reminder', 'purchase'])
-    await until(`${id} is suspended`, async () => (await sagas.operator.get(id)).dueInMs > 60_000);
+    await until(`${id} is suspended`, async () => isSuspended(await sagas.operator.get(id)));
   await until('the step with a timeout runs', () => calls.includes('ship'));
   await sagas.start(unstarted, 'unstarted', 'hello');
   holds(await sagas.operator.get('unstarted'), { state: 'open' }, 'a saga without a worker');
