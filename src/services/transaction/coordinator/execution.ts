@@ -245,9 +245,9 @@ export class Execution {
     if (waits.mayHaveEnded) return void this.#track(() => waits.endFirst());
     if (!this.#isIdle || waits.dueInMs <= MAX_IN_MEMORY_WAIT_MS || waits.paused.hasBackoff || this.#requestedRetry)
       return;
-    // The function may be awaiting async work outside a step, so allow time for that before the release.
     // A replay costs more than a short wait for a child, once the history is long.
     const staysForChild = this.steps.length > LONG_HISTORY && !waits.paused.isEmpty && this.#settings.hasFreeSlot?.();
+    // The function may be awaiting async work outside a step, so allow time for that before the release.
     const holdMs = Math.max(this.#mayBeComputing || staysForChild ? MAX_IN_MEMORY_WAIT_MS : 0, this.#holdMs);
     const release = (): void => void (this.#isIdle && this.interrupt({ type: 'wait' }));
     if (holdMs === 0) this.#interruption = { type: 'wait' };
