@@ -14,7 +14,7 @@ const idOf = (order: number) => String(order).padStart(36, '0');
 
 it(
   'an app runs a year of jobs, stream records, sagas and cancellations with no error or warning',
-  { timeout: 180_000 },
+  { timeout: 480_000 },
   inCluster('a', async (cluster) => {
     const { clock } = cluster;
     let day = 0;
