@@ -1,5 +1,5 @@
 /**
- * Finds the jobs whose id or key contains a text, in all queues. Engines index only whole ids, and the whole keys of
+ * Finds the jobs whose id or key contains a string, in all queues. Engines index only whole ids, and the whole keys of
  * unstarted jobs. The other matches need scans, which are bounded. The result says what the scans left out.
  */
 import { countInBatches } from '../../../services/engine-client/operate.ts';
@@ -20,7 +20,7 @@ const SCAN_ORDER = ['dead', 'running', 'delayed', 'waiting', 'running', 'done'] 
 /** The unstarted jobs of a key, and the number of its started ones. */
 type KeyIndex = JobPage<StoredJob> & { readonly started: number };
 
-/** One search for a text. */
+/** One search for a string. */
 export class JobSearch {
   /** The matches by queue and id, each as it was last read. */
   readonly found = new Map<string, Map<string, StoredJob>>();

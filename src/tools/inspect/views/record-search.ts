@@ -40,7 +40,7 @@ export type RecordMatch = Match &
     | { readonly consumed: Position }
   );
 
-/** Searches all groups for a text in the id or key of a record. */
+/** Searches all groups for a string in the id or key of a record. */
 export async function findRecords(streams: Streams, request: ViewRequest): Promise<SearchResult<RecordMatch>> {
   const wanted = parameter(request.query, 'id');
   const matches = createMatcher(wanted);

@@ -155,7 +155,7 @@ const SEARCHED = [
   ['committed', 'completed'],
 ] as const;
 
-/** Finds the sagas whose id contains a text, as `ann/order-7` and the ids of its children contain `order-7`. */
+/** Finds the sagas whose id contains a string. For example, `order-7` finds `ann/order-7` and its children. */
 async function findTransactions(store: TransactionStore, request: ViewRequest): Promise<SearchResult<SagaMatch>> {
   const wanted = parameter(request.query, 'id');
   const matches = createMatcher(wanted);
