@@ -11,6 +11,12 @@ export function sharedSymbol(name: string): symbol {
 }
 
 /**
+ * The key of the one property through which other parts of the package reach into a public object. As a property, it
+ * also works on an object from another copy, and through a proxy.
+ */
+export const INTERNALS: unique symbol = /* @__PURE__ */ sharedSymbol('internals') as never;
+
+/**
  * Registers `value` globally under a name, unless another copy of the package has already done so, and returns the
  * registered value. Names must be unique in the package.
  */

@@ -8,6 +8,7 @@ import { toLog, type Log, type Logger } from './log.ts';
 import { reasonOf } from './reason.ts';
 import { systemClock } from './system.ts';
 import { InvalidOptionError } from './errors.ts';
+import type { WarningCode } from './warning-codes.ts';
 
 /** The option `log`, which says where warnings go. */
 export interface LogOptions {
@@ -135,6 +136,61 @@ export function resetWarnings(): void {
   isFirstOccurrence = createThrottle(Infinity);
 }
 
+/**
+ * Sends the warnings and background failures of one part to its `log` or `onError`. A part creates one, and passes it
+ * to its inner parts.
+ *
+ * @typeParam Details - the arguments that `onError` gets after the error
+ */
+export class Reporter<Details extends readonly unknown[] = []> implements Warner {
+  readonly #options: ReporterOptions<Details>;
+  readonly #log: Log | undefined;
+  #isFirst: ((kind: string, now: number) => boolean) | undefined;
+
+  /** @throws InvalidOptionError for an invalid `log` */
+  constructor(options: ReporterOptions<Details>) {
+    this.#options = options;
+    this.#log = resolveLogOption(options);
+  }
+
+  warn(code: WarningCode, message: string): void {
+    const log = this.#log;
+    if (log !== undefined) callListeners(() => log('warn', message, { code }));
+    else if (isFirstOccurrence(message, 0)) warnProcess(message, { code });
+  }
+
+  warnOnce(code: WarningCode, kind: string, describe: () => string = () => kind): void {
+    if (this.#log === undefined) return warnProcessOnce(kind, code, describe);
+    if ((this.#isFirst ??= createThrottle(Infinity))(kind, 0)) this.warn(code, describe());
+  }
+
+  /**
+   * Creates the function that reports one kind of background failure.
+   *
+   * @param event - a constant string that says what failed
+   * @param fieldsOf - converts the extra arguments of `onError` to log fields, which must contain no secrets.
+   *   `isDead: true` marks work that failed permanently. Such failures are counted even while warnings are throttled.
+   */
+  failures(event: string, fieldsOf?: FieldsOf<Details>): Report<Details> {
+    return reporter(this.#options, event, fieldsOf);
+  }
+}
+
+/** The side of a {@link Reporter} that an inner part needs if it only warns. */
+export interface Warner {
+  /** Warns through `log`. Without one, each message becomes a process warning once. */
+  warn(code: WarningCode, message: string): void;
+  /**
+   * Warns only the first time for each `kind`, on a path that repeats.
+   *
+   * @param describe - builds the message, which is `kind` by default
+   */
+  warnOnce(code: WarningCode, kind: string, describe?: () => string): void;
+}
+
+/** Emits process warnings, for a primitive that has no `log` option. */
+export const processWarner: Warner = /* @__PURE__ */ new Reporter({});
+
 /** Warns of a problem, such as an unknown option: through `log` if given, otherwise once as a process warning. */
 export function warn(options: LogOptions, code: string, message: string): void {
   const log = resolveLogOption(options);
@@ -182,7 +238,7 @@ export function createWarnOnce(options: LogOptions): WarnOnce {
 }
 
 /** The scope in which warnings are deduplicated: an object's {@link WarnOnce}, or its long-lived options object. */
-export type WarningOwner = WarnOnce | LogOptions;
+export type WarningOwner = WarnOnce | LogOptions | Warner;
 
 const warners = /* @__PURE__ */ new WeakMap<LogOptions, WarnOnce>();
 
@@ -192,7 +248,8 @@ const warners = /* @__PURE__ */ new WeakMap<LogOptions, WarnOnce>();
  */
 export function warnerOf(owner: WarningOwner): WarnOnce {
   if (typeof owner === 'function') return owner;
-  return warners.getOrInsertComputed(owner, () => createWarnOnce(owner));
+  if (owner instanceof Reporter) return (kind, code, describe) => owner.warnOnce(code as WarningCode, kind, describe);
+  return warners.getOrInsertComputed(owner as LogOptions, createWarnOnce);
 }
 
 /** Adapts the option `log` to a {@link Log}. @throws InvalidOptionError */

@@ -36,4 +36,6 @@ export {
   writeObserved,
 } from './simulated.ts';
 export { after, onDeadline, soon } from './timers.ts';
-export { WaitingCalls } from './waiting-calls.ts';
+export { Lifetime } from './lifetime.ts';
+export { PendingCalls } from './pending-calls.ts';
+export { Slots } from './slots.ts';

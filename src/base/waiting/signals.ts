@@ -3,7 +3,6 @@
  * retry loop, so that a timeout can report why the attempts failed.
  */
 import type { Cancel } from '../core/clock.ts';
-import { InvalidOptionError } from '../core/errors.ts';
 
 /** Holds the latest retry error within a `withTimeout` call, so that a timeout can report it. */
 export interface LastError {
@@ -16,18 +15,10 @@ const listeners = new WeakMap<AbortSignal, Set<() => void>>();
 /** The error holder of each wait. It is keyed by the wait's signal, because that signal is passed to every attempt. */
 const lastErrors = new WeakMap<AbortSignal, LastError>();
 
-/**
- * Validates a signal and returns it, unless it has already aborted. `null` means no signal, as for `fetch`.
- *
- * @throws `signal.reason` if the signal has aborted; InvalidOptionError for a value that is not a signal, such as an
- * `AbortController`
- */
+/** Returns a call's signal. `null` means no signal, as for `fetch`. @throws `signal.reason` if it has aborted */
 export function checkSignal(signal: AbortSignal | null | undefined): AbortSignal | undefined {
-  if (signal === undefined || signal === null) return undefined;
-  if (typeof signal.throwIfAborted !== 'function')
-    throw new InvalidOptionError('signal', signal, 'an AbortSignal, such as controller.signal');
-  signal.throwIfAborted();
-  return signal;
+  signal?.throwIfAborted();
+  return signal ?? undefined;
 }
 
 /**

@@ -1,4 +1,4 @@
-import { count, parseFields, parseList } from './fields.ts';
+import { count, parseFields, parseList } from '../../base/core/fields.ts';
 
 /*
  * Detects a snapshot that contradicts this member's log. A snapshot from another member replaces the log, but has no

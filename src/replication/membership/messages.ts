@@ -5,7 +5,7 @@
 import { isBytes } from '../../base/core/bytes.ts';
 import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
 import { isCount } from '../../base/core/parsing.ts';
-import { parseList } from '../consensus/fields.ts';
+import { parseList } from '../../base/core/fields.ts';
 import { isDigest } from './digest.ts';
 import { isMetadata, MAX_INCARNATION, utf8Length, type Member, type MemberState } from './member.ts';
 

@@ -1,4 +1,4 @@
-import { count, bool, type ParsersByType } from '../consensus/fields.ts';
+import { count, bool, type ParsersByType } from '../../base/core/fields.ts';
 import { parseLogMessage } from '../consensus/leader-log/parse.ts';
 import type { RaftMessage, VoteMessage } from './messages.ts';
 

@@ -89,7 +89,7 @@ export class LogReplica<State extends AnyState, Node extends ReplicaNode> implem
   readonly #watches: Watches;
   /** The request server of each transport on which clients are served. */
   readonly #servers: Requests[] = [];
-  readonly #lifetime = new Lifetime();
+  readonly #lifetime = new Lifetime('the replica');
 
   constructor(settings: CheckedSettings, parts: ReplicaParts<Node>, { onRequest }: LogReplicaOptions) {
     const { clock, state: definition } = (this.#settings = settings);

@@ -1,6 +1,6 @@
 /** The election and discovery messages of Zab, ZooKeeper's atomic broadcast protocol. They keep ZooKeeper's names. */
 import type { NodeId } from '../../base/core/node-id.ts';
-import { count, nodeId, bool, type ParsersByType } from '../consensus/fields.ts';
+import { count, nodeId, bool, type ParsersByType } from '../../base/core/fields.ts';
 import type { LeaderLogMessage } from '../consensus/leader-log/messages.ts';
 import { parseLogMessage } from '../consensus/leader-log/parse.ts';
 

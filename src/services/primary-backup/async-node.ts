@@ -78,7 +78,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   #rollbackCount = 0;
   #failure: Error | null = null;
   #isClosed = false;
-  readonly #lifetime = new Lifetime();
+  readonly #lifetime = new Lifetime('the node');
 
   /**
    * Opens a member, as `PrimaryBackupNode.open` does. Keeps a snapshot of the initial state machine, for rollbacks.

@@ -2,7 +2,7 @@
  * The messages, commands and outputs of the primary-backup protocol. An epoch is one primary's tenure. "The record" is
  * the entry in the coordination store that names the current epoch, its primary and the in-sync members.
  */
-import { count, parseFields, bool, type ParsersByType } from '../../replication/consensus/fields.ts';
+import { count, parseFields, bool, type ParsersByType } from '../../base/core/fields.ts';
 import type { Position } from '../../replication/consensus/joining.ts';
 import type { LeaderLogCommand, LeaderLogOutput } from '../../replication/consensus/leader-log/commands.ts';
 import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.ts';

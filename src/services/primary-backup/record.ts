@@ -5,14 +5,7 @@
 import { tryParseJson } from '../../base/core/json.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { MAX_MEMBERS } from '../../io/driver/members.ts';
-import {
-  count,
-  identity,
-  nodeId,
-  parseFields,
-  parseList,
-  type FieldParsers,
-} from '../../replication/consensus/fields.ts';
+import { count, identity, nodeId, parseFields, parseList, type FieldParsers } from '../../base/core/fields.ts';
 import type { Position } from '../../replication/consensus/joining.ts';
 
 /** The maximum number of epochs whose ends the record lists. */

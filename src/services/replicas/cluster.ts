@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError, OverloadedError } from '../../base/core/errors.ts';
 import { reporter, warn, type Report, type ReportOptions } from '../../base/core/report.ts';
-import { WaitingCalls, holdProcessUntil } from '../../base/waiting/index.ts';
+import { PendingCalls, holdProcessUntil } from '../../base/waiting/index.ts';
 import type { Sample } from './observation.ts';
 import type { RouterSettings } from './options.ts';
 import { Poller } from './poller.ts';
@@ -24,7 +24,7 @@ const FILTER_ADVICE = 'so reads there can miss writes; remove the filter, or rea
 export class Cluster {
   readonly topology: Topology;
   readonly routing: Routing;
-  readonly waiting = new WaitingCalls();
+  readonly waiting = new PendingCalls();
   readonly running = new Map<string, RunningCalls>();
   readonly #settings: RouterSettings;
   readonly #pollers = new Map<string, Poller>();

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { ClosedError, OverloadedError } from '../../base/core/errors.ts';
-import { WaitingCalls, type WaitLimit } from '../../base/waiting/index.ts';
+import { PendingCalls, type WaitLimit } from '../../base/waiting/index.ts';
 
 const MAX_WAITING = 10_000;
 
@@ -9,7 +9,7 @@ export class Waiters {
   isClosed = false;
   readonly #clock: Clock;
   readonly #description: string;
-  readonly #calls = new WaitingCalls();
+  readonly #calls = new PendingCalls();
 
   constructor(clock: Clock, description: string) {
     this.#clock = clock;

@@ -123,7 +123,7 @@ export function inspectParts(parts: PartsOrEngines, inspected: Inspected, option
   const api = new Api({ parts: namedParts, tokens, payloads, commands, events, clock, peers: () => peers });
   const probes = new Probes(namedParts, clock);
   const handler = new Handler({ settings, api, probes, events, streams });
-  const lifetime = new Lifetime();
+  const lifetime = new Lifetime('the inspector');
   const close = (): Promise<void> =>
     lifetime.close(async () => {
       closed.abort();

@@ -160,7 +160,7 @@ export async function openJournalBackup(directory: string): Promise<JournalBacku
   const path = checkDirectory('directory', directory);
   const { journal, files } = await openFrozenJournal(path);
   const { cluster, node, takenAt } = journal.metadata;
-  const lifetime = new Lifetime();
+  const lifetime = new Lifetime('the backup');
   const close = (): Promise<void> => lifetime.close(() => files.close());
   if (takenAt === undefined) {
     await close();

@@ -10,7 +10,7 @@ import type {
   Transport,
   TransportStatus,
 } from '../../../base/core/transport.ts';
-import { checkSignal, WaitingCalls, holdProcessUntil } from '../../../base/waiting/index.ts';
+import { checkSignal, PendingCalls, holdProcessUntil } from '../../../base/waiting/index.ts';
 import { Channels } from '../channels.ts';
 import type { LocalChannel, ChannelHost } from '../port.ts';
 import type { StreamConnector } from './byte-stream.ts';
@@ -49,7 +49,7 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
   readonly #numbers = new ChannelNumbers();
   readonly #connector: StreamConnector;
   readonly #connections: PeerConnections;
-  readonly #waiters = new WaitingCalls();
+  readonly #waiters = new PendingCalls();
   #closing: Promise<void> | null = null;
 
   constructor(options: CheckedStreamOptions, connector: StreamConnector, Connections = PeerConnections) {

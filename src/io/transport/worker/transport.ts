@@ -10,7 +10,7 @@ import type {
   Transport,
   TransportStatus,
 } from '../../../base/core/transport.ts';
-import { checkSignal, WaitingCalls } from '../../../base/waiting/index.ts';
+import { checkSignal, PendingCalls } from '../../../base/waiting/index.ts';
 import { Channels } from '../channels.ts';
 import { CodecChannel, refuseCodec } from '../codec-port.ts';
 import { Counters } from '../counters.ts';
@@ -47,7 +47,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
   readonly #options: CheckedOptions;
   readonly #refused = new Counters();
   readonly channels: Channels<CodecChannel>;
-  readonly #waiters = new WaitingCalls();
+  readonly #waiters = new PendingCalls();
   /** One connection for each port that is still in use. */
   readonly #connections = new Map<NodeId, PortConnection>();
   #closing: Promise<void> | null = null;

@@ -2,7 +2,7 @@
 import { isBytes } from '../../../base/core/bytes.ts';
 import { isCount } from '../../../base/core/parsing.ts';
 import { parseMembers } from '../../../io/driver/members.ts';
-import { bytes, count, identity, parseKind, parseList, bool, type ParsersByType } from '../fields.ts';
+import { bytes, count, identity, parseKind, parseList, bool, type ParsersByType } from '../../../base/core/fields.ts';
 import { parseMembership } from '../../log/membership.ts';
 import { areConsecutive, type Configuration, type Entry } from './entry.ts';
 import type { AppendEntries, AppendEntriesReply, InstallSnapshotReply, LeaderLogMessage } from './messages.ts';

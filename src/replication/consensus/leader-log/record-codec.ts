@@ -5,7 +5,7 @@ import { MalformedError } from '../../../base/core/errors.ts';
 import type { JournalRecord } from '../../../base/core/journal.ts';
 import { isNodeId } from '../../../base/core/node-id.ts';
 import { isIdentity } from '../../../base/core/parsing.ts';
-import { count, parseFields } from '../fields.ts';
+import { count, parseFields } from '../../../base/core/fields.ts';
 import { parseHistoryField } from '../history.ts';
 import { decodeEntryData, encodeEntryData, kindOfEntry, typeOfEntry } from '../log-codec.ts';
 import { HeaderCodec } from '../../log/snapshot-header.ts';

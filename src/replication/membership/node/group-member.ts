@@ -30,7 +30,7 @@ export class GroupMember extends Membership {
   readonly #addresses: readonly string[];
   readonly #removeSignalHandlers: () => void;
   readonly #logging: LogOptions;
-  readonly #lifetime = new Lifetime();
+  readonly #lifetime = new Lifetime('the member');
 
   /** @internal */
   constructor(

@@ -1,7 +1,7 @@
 /** Validates the Multi-Paxos messages that arrive from other nodes, before the protocol sees them. */
 import { isBytes } from '../../../base/core/bytes.ts';
 import { isCount } from '../../../base/core/parsing.ts';
-import { count, identity, parseKind, parseList, type ParsersByType } from '../../consensus/fields.ts';
+import { count, identity, parseKind, parseList, type ParsersByType } from '../../../base/core/fields.ts';
 import { parseOrigin } from '../../consensus/history.ts';
 import { parseMembership } from '../../log/membership.ts';
 import { compareBallots, parseBallot, type Ballot } from '../ballot.ts';

@@ -4,7 +4,15 @@ import { copyBytes } from '../../../base/core/bytes.ts';
 import { MalformedError } from '../../../base/core/errors.ts';
 import type { JournalRecord } from '../../../base/core/journal.ts';
 import { isCount } from '../../../base/core/parsing.ts';
-import { count, identity, nodeId, parseFields, parseKind, bool, type ParsersByType } from '../../consensus/fields.ts';
+import {
+  count,
+  identity,
+  nodeId,
+  parseFields,
+  parseKind,
+  bool,
+  type ParsersByType,
+} from '../../../base/core/fields.ts';
 import { parseHistoryField } from '../../consensus/history.ts';
 import { parseMembership } from '../../log/membership.ts';
 import { HeaderCodec } from '../../log/snapshot-header.ts';

@@ -13,7 +13,7 @@ import {
   type FieldParsers,
   type ParsersByType,
   type Parse,
-} from '../../consensus/fields.ts';
+} from '../../../base/core/fields.ts';
 import { parseBallot, parseBallotOrNone } from '../ballot.ts';
 import type { Accepted, OfRegister, RegisterItems, RegisterMessage, Registers } from './messages.ts';
 import { CLIENT_PREFIX } from './once.ts';

@@ -1,4 +1,4 @@
-import { bytes, identity, parseFields, parseKind, type Parse } from '../../consensus/fields.ts';
+import { bytes, identity, parseFields, parseKind, type Parse } from '../../../base/core/fields.ts';
 import { parseBallot, type Ballot } from '../ballot.ts';
 import type { Proposal } from './acceptor.ts';
 import type { PaxosMessage } from './messages.ts';

@@ -2,7 +2,7 @@ import { messagePackCodec } from '../../../base/codec/messagepack.ts';
 import { MalformedError } from '../../../base/core/errors.ts';
 import type { JournalRecord } from '../../../base/core/journal.ts';
 import type { OptionGuard } from '../../../io/driver/option-guard.ts';
-import { bytes, identity, nodeId, parseKind, bool, type ParsersByType } from '../../consensus/fields.ts';
+import { bytes, identity, nodeId, parseKind, bool, type ParsersByType } from '../../../base/core/fields.ts';
 import { parseBallot } from '../ballot.ts';
 import type { PaxosRecord } from './messages.ts';
 

@@ -5,7 +5,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import { checkList } from '../../../base/core/options.ts';
-import { nodeId, parseList, type Parse } from '../../../replication/consensus/fields.ts';
+import { nodeId, parseList, type Parse } from '../../../base/core/fields.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from './participant.ts';
 
 /** The most participants that a transaction may have. */

@@ -114,7 +114,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
    * store most aborts.
    */
   readonly #commitResults: Outcomes = {};
-  readonly #lifetime = new Lifetime();
+  readonly #lifetime = new Lifetime('the node');
 
   /**
    * Opens a node: recovers its state from the journal and the participant, and joins the group.

@@ -6,13 +6,7 @@ import { messagePackCodec } from '../../../base/codec/messagepack.ts';
 import { copyData } from '../../../base/core/copy-data.ts';
 import { decodeBlocks } from '../../../io/driver/blocks.ts';
 import { recordChunks } from '../../../io/driver/record-checkpoints.ts';
-import {
-  count,
-  parseFields,
-  parseKind,
-  type FieldParsers,
-  type ParsersByType,
-} from '../../../replication/consensus/fields.ts';
+import { count, parseFields, parseKind, type FieldParsers, type ParsersByType } from '../../../base/core/fields.ts';
 import type { ReplicatedLog } from '../../../replication/log/replicated-log.ts';
 import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.ts';
 import { decision, participants, transaction } from './names.ts';

@@ -1,5 +1,5 @@
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { parseKind, type ParsersByType, type Parse } from '../../../replication/consensus/fields.ts';
+import { parseKind, type ParsersByType, type Parse } from '../../../base/core/fields.ts';
 import { decision, oneOf, transaction } from './names.ts';
 import type { CommitDecision } from './participant.ts';
 

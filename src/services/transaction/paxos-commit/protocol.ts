@@ -13,7 +13,7 @@ import {
   type FieldParsers,
   type ParsersByType,
   type Parse,
-} from '../../../replication/consensus/fields.ts';
+} from '../../../base/core/fields.ts';
 import { parseBallot, type Ballot } from '../../../replication/paxos/ballot.ts';
 import {
   decision,

@@ -75,7 +75,7 @@ export async function openInspection(
   try {
     const server = await listen(fetchListener(inspection, pickOptions(options, 'onError log')), host, port);
     const { port: boundPort } = server.address() as AddressInfo;
-    const lifetime = new Lifetime();
+    const lifetime = new Lifetime('the inspector');
     const close = (): Promise<void> =>
       lifetime.close(async () => {
         await inspection.close();

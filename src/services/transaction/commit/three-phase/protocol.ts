@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../../../base/core/options.ts';
-import { bool, count, parseKind, type ParsersByType } from '../../../../replication/consensus/fields.ts';
+import { bool, count, parseKind, type ParsersByType } from '../../../../base/core/fields.ts';
 import { LoopingMachine, resolveRoundOptions } from '../looping-machine.ts';
 import { decision, oneOf, participants, transaction, withOptional, type WithoutOptionalFields } from '../names.ts';
 import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.ts';

@@ -13,7 +13,7 @@ import {
   bool,
   type ParsersByType,
   type Parse,
-} from '../../../../replication/consensus/fields.ts';
+} from '../../../../base/core/fields.ts';
 import { LoopingMachine } from '../looping-machine.ts';
 import {
   decision,

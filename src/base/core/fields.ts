@@ -1,13 +1,16 @@
-/** Small parsers from which the consensus protocols build the validation of their incoming messages. */
-import { isBytes } from '../../base/core/bytes.ts';
-import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { isCount, isIdentity } from '../../base/core/parsing.ts';
+/** Small parsers that validate untrusted messages and stored records, field by field. */
+import { isBytes } from './bytes.ts';
+import { isNodeId, type NodeId } from './node-id.ts';
+import { isCount, isIdentity } from './parsing.ts';
 
 /** Returns an untrusted value if it is valid, else `undefined`. Objects are copied, without unknown fields. */
 export type Parse<Value> = (value: unknown) => Value | undefined;
 
+/** What {@link optional} returns for a missing field. */
+const ABSENT = /* @__PURE__ */ Symbol('absent');
+
 /** A parser for each field of `Value`, except `type`. */
-export type FieldParsers<Value> = { readonly [Name in keyof Value as Exclude<Name, 'type'>]: Parse<Value[Name]> };
+export type FieldParsers<Value> = { readonly [Name in keyof Value as Exclude<Name, 'type'>]-?: Parse<Value[Name]> };
 
 /** The field parsers for each member of a union, keyed by `type`. */
 export type ParsersByType<Value extends { readonly type: string }> = {
@@ -15,10 +18,34 @@ export type ParsersByType<Value extends { readonly type: string }> = {
 };
 
 export const count: Parse<number> = (value) => (isCount(value) ? value : undefined);
+export const text: Parse<string> = (value) => (typeof value === 'string' ? value : undefined);
+export const finite: Parse<number> = (value) => (Number.isFinite(value) ? (value as number) : undefined);
 export const bool: Parse<boolean> = (value) => (typeof value === 'boolean' ? value : undefined);
 export const bytes: Parse<Uint8Array> = (value) => (isBytes(value) ? value : undefined);
 export const nodeId: Parse<NodeId> = (value) => (isNodeId(value) ? value : undefined);
 export const identity: Parse<string> = (value) => (isIdentity(value) ? value : undefined);
+
+/** Accepts only the listed values. */
+export function oneOf<const Value>(...values: Value[]): Parse<Value> {
+  return (value) => values.find((allowed) => allowed === value);
+}
+
+export function nullable<Value>(parse: Parse<Value>): Parse<Value | null> {
+  return (value) => (value === null ? null : parse(value));
+}
+
+/** Lets a field of {@link parseFields} or {@link parseKind} be missing. It is then missing in the result too. */
+export function optional<Value>(parse: Parse<Value>): Parse<Value> {
+  return (value) => (value === undefined ? (ABSENT as never) : parse(value));
+}
+
+export function listOf<Item>(parse: Parse<Item>, maxItems?: number): Parse<Item[]> {
+  return (value) => parseList(value, parse, maxItems);
+}
+
+export function objectOf<Value>(fields: FieldParsers<Value>): Parse<Value> {
+  return (value) => parseFields(value, fields);
+}
 
 /** Copies only the listed fields of an object. Returns `undefined` if a field is missing or invalid. */
 export function parseFields<Value>(value: unknown, fields: FieldParsers<Value>): Value | undefined {
@@ -41,7 +68,7 @@ function addFields(result: Record<string, unknown>, value: unknown, fields: unkn
   for (const name in parsers) {
     const field = parsers[name]!(source[name]);
     if (field === undefined) return undefined;
-    result[name] = field;
+    if (field !== ABSENT) result[name] = field;
   }
   return result;
 }
