@@ -5,9 +5,9 @@
 import { checkBytes } from '../core/bytes.ts';
 import type { Clock } from '../core/clock.ts';
 import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.ts';
-import { checkFunction, checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { checkSync } from '../core/callback-results.ts';
-import { checkClock, systemClock } from '../core/system.ts';
+import { systemClock } from '../core/system.ts';
 
 /** The largest count within a millisecond: 16 bits. */
 const MAX_COUNTER = 0xffff;
@@ -84,16 +84,11 @@ export class HybridClock {
 
   /** @throws InvalidOptionError */
   constructor(options: HybridClockOptions = {}) {
-    const {
-      clock = systemClock,
-      maxOffsetMs = 500,
-      after = MIN_TIMESTAMP,
-      storeBound,
-    } = checkOptions('options', options);
-    this.#clock = checkClock(clock);
+    const { clock = systemClock, maxOffsetMs = 500, after = MIN_TIMESTAMP, storeBound } = options;
+    this.#clock = clock ?? systemClock;
     this.#maxOffsetMs = checkNumber('maxOffsetMs', maxOffsetMs, { min: 1 });
     ({ ms: this.#ms, counter: this.#counter } = checkTimestamp('after', after));
-    this.#storeBound = storeBound === undefined ? undefined : checkFunction('storeBound', storeBound);
+    this.#storeBound = storeBound;
     this.#boundMs = storeBound === undefined ? Infinity : -Infinity;
   }
 

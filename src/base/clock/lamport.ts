@@ -1,6 +1,6 @@
 import { MalformedError } from '../core/errors.ts';
 import { checkNodeId, type NodeId } from '../core/node-id.ts';
-import { checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { isCount } from '../core/parsing.ts';
 
 /** A timestamp of a {@link LamportClock}. Plain data. Timestamps are unique as long as node ids are unique. */
@@ -32,7 +32,7 @@ export class LamportClock {
 
   /** @throws InvalidOptionError */
   constructor(options: LamportClockOptions) {
-    const { id, after = 0 } = checkOptions('options', options, 'an object with id');
+    const { id, after = 0 } = options;
     this.#node = checkNodeId('id', id);
     this.#time = checkNumber('after', after, { min: 0 });
   }

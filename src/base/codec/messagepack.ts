@@ -1,6 +1,6 @@
 import { checkBytes, copyBytes } from '../core/bytes.ts';
 import type { Codec } from '../core/codec.ts';
-import { checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { Decoder } from './decoder.ts';
 import { explainFailure, NotEncodableError } from './encode-error.ts';
 import { Encoder } from './encoder.ts';
@@ -35,7 +35,7 @@ export interface MessagePackOptions {
  * @throws InvalidOptionError
  */
 export function messagePackCodec(options: MessagePackOptions = {}): Codec {
-  const maxDepth = checkNumber('maxDepth', checkOptions('options', options).maxDepth ?? 64, { min: 1, max: 1024 });
+  const maxDepth = checkNumber('maxDepth', options.maxDepth ?? 64, { min: 1, max: 1024 });
   const maxValues = checkNumber('maxValues', options.maxValues ?? 1 << 20, { min: 1 });
   const encoder = new Encoder({ maxDepth, maxValues });
   const decoder = new Decoder({ maxDepth, maxValues });

@@ -7,11 +7,11 @@ import type { Cancel, Clock } from '../core/clock.ts';
 import { copyData } from '../core/copy-data.ts';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../core/errors.ts';
 import { Listeners } from '../core/listeners.ts';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../core/options.ts';
 import { reasonOf } from '../core/reason.ts';
 import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.ts';
 import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.ts';
-import { checkClock } from '../core/system.ts';
+import { systemClock } from '../core/system.ts';
 import { checkSignal, exponentialMs, unlessAborted, waitAtMost, withTimeout } from '../waiting/index.ts';
 import { buildSettings, type BuiltSettings, type NamedLayer } from './build.ts';
 import { ConfigError, type ConfigProblem } from './config-error.ts';
@@ -106,12 +106,11 @@ export class Config<Value> implements AsyncDisposable {
 
   /** @internal */
   constructor(options: ConfigOptions<StandardSchema<unknown, Value>>) {
-    checkOptions('options', options, 'an object with a schema and sources');
     checkOptionKeys('openConfig', options, 'schema sources onError log settleMs refreshMs timeoutMs signal clock');
     const { settleMs = 100, refreshMs = Infinity, timeoutMs = 10_000 } = options;
     this.#schema = checkSchema('schema', options.schema);
     this.#sources = checkList('sources', options.sources, 'sources').map(checkSource);
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#report = reporter(options, 'the settings may be out of date');
     this.#logOptions = { log: options.log };
     this.#scheduler = new ReloadScheduler({

@@ -10,7 +10,7 @@ export type Parse<Value> = (value: unknown) => Value | undefined;
 const ABSENT = /* @__PURE__ */ Symbol('absent');
 
 /** A parser for each field of `Value`, except `type`. */
-export type FieldParsers<Value> = { readonly [Name in keyof Value as Exclude<Name, 'type'>]-?: Parse<Value[Name]> };
+export type FieldParsers<Value> = { readonly [Name in keyof Value as Exclude<Name, 'type'>]: Parse<Value[Name]> };
 
 /** The field parsers for each member of a union, keyed by `type`. */
 export type ParsersByType<Value extends { readonly type: string }> = {

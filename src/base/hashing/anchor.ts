@@ -4,7 +4,7 @@
  * `assignSavedBuckets` assign buckets to nodes.
  */
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.ts';
 import type { NodesLike } from './consistent-hash.ts';
 import { hashKey32, type KeyHash } from './key.ts';
@@ -60,7 +60,7 @@ export class AnchorHash extends BucketHash {
 
   /** @throws InvalidOptionError for an invalid option, or more nodes than the capacity */
   constructor(nodes: NodesLike, options: AnchorHashOptions) {
-    super('AnchorHash', checkOptions('options', options, 'an object with a capacity').hash ?? hashKey32);
+    super('AnchorHash', options.hash ?? hashKey32);
     this.capacity = checkNumber('capacity', options.capacity, { min: 1, max: MAX_CAPACITY });
     this.#A = new Uint32Array(this.capacity);
     this.#R = new Uint32Array(this.capacity);

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkFunction, checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { checkSync } from '../core/callback-results.ts';
 import { checkNodes, sortedNames, type ConsistentHash, type Nodes, type NodesLike } from './consistent-hash.ts';
 import type { Key, KeyLike } from './key.ts';
@@ -56,10 +56,10 @@ export class BoundedLoads {
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: BoundedLoadsOptions = {}) {
-    const { epsilon = 0.25, placement = (initial: Nodes) => new HashRing(initial) } = checkOptions('options', options);
+    const { epsilon = 0.25, placement = (initial: Nodes) => new HashRing(initial) } = options;
     this.#epsilon = checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
     const list = checkNodes(nodes);
-    this.#placement = checkSync('placement', checkFunction('placement', placement)(list));
+    this.#placement = checkSync('placement', placement(list));
     for (const [node, weight] of list) this.membersByNode.set(node, { weight, load: 0 });
     if (this.#placement?.nodes?.join() === sortedNames(this.membersByNode.keys()).join()) return;
     const allowed = 'a function that returns a ConsistentHash with the given nodes';

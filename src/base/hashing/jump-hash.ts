@@ -1,5 +1,4 @@
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkOptions } from '../core/options.ts';
 import { checkNode, checkEqualWeight, type NodesLike } from './consistent-hash.ts';
 import { jumpOfHash } from './jump.ts';
 import { hashKey32, type KeyHash } from './key.ts';
@@ -41,7 +40,7 @@ export class JumpHash extends LaidOut {
   readonly #gaps = new Set<string>();
 
   constructor(nodes: NodesLike = [], options: JumpHashOptions = {}) {
-    super(checkOptions('options', options).hash ?? hashKey32);
+    super(options.hash ?? hashKey32);
     this.addAll(nodes);
   }
 

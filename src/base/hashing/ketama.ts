@@ -1,6 +1,6 @@
 import { isBytes } from '../core/bytes.ts';
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import type { NodesLike } from './consistent-hash.ts';
 import { bytesOf, type Key } from './key.ts';
 import { wordAt } from './mix.ts';
@@ -43,7 +43,6 @@ export class KetamaRing extends Ring {
   readonly #md5: Md5;
 
   constructor(nodes: NodesLike, options: KetamaRingOptions) {
-    checkOptions('options', options, 'an object with md5, such as that of quorate/hashing/node');
     const md5 = checkMd5(options.md5);
     super(nodes, (key) => wordAt(md5(bytesOf(key)), 0) >>> 0);
     this.#md5 = md5;

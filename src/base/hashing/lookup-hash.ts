@@ -1,4 +1,3 @@
-import { checkFunction } from '../core/options.ts';
 import { checkHash, hashKey32, toKey, type KeyHash, type KeyLike } from './key.ts';
 
 /** Hashes any lookup key to an unsigned 32-bit integer. */
@@ -7,6 +6,5 @@ export type LookupHash = (key: KeyLike) => number;
 /** Checks the option `hash`, and adapts it for lookups. @throws InvalidOptionError */
 export function lookupHash(hash: KeyHash): LookupHash {
   if (hash === hashKey32) return hashKey32;
-  checkFunction('hash', hash, 'a function that returns a number for a key, such as hashKey32');
   return (key) => checkHash(hash(toKey(key)));
 }

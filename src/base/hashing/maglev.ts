@@ -4,7 +4,7 @@
  */
 import { sum } from '../core/arithmetic.ts';
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkFunction, checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { checkSync } from '../core/callback-results.ts';
 import type { NodesLike } from './consistent-hash.ts';
 import { hashKey32, checkHash, type KeyHash } from './key.ts';
@@ -69,11 +69,10 @@ export class Maglev extends LaidOut {
   readonly #permutation: (node: string, tableSize: number) => MaglevPermutation;
 
   constructor(nodes: NodesLike = [], options: MaglevOptions = {}) {
-    checkOptions('options', options);
     const { tableSize = 65_537, hash = hashKey32, permutation = defaultPermutation(hash) } = options;
     super(hash);
     this.tableSize = checkPrime('tableSize', tableSize, MAX_TABLE_SIZE);
-    this.#permutation = checkFunction('permutation', permutation);
+    this.#permutation = permutation;
     this.addAll(nodes);
   }
 
@@ -110,7 +109,7 @@ export class Maglev extends LaidOut {
 
   #permutationOf(node: string): MaglevPermutation {
     const permutation = this.#permutation(node, this.tableSize);
-    checkOptions('the result of permutation', checkSync('permutation', permutation), 'an object with offset and skip');
+    checkSync('permutation', permutation);
     checkNumber(`offset of ${node}`, permutation.offset, { min: 0, max: this.tableSize - 1 });
     checkNumber(`skip of ${node}`, permutation.skip, { min: 1, max: this.tableSize - 1 });
     return permutation;

@@ -3,7 +3,6 @@
  * base class `BucketHash` maps buckets to nodes: its method `checked` validates the node list, and its methods `name`
  * and `assignSavedBuckets` assign buckets to nodes.
  */
-import { checkOptions } from '../core/options.ts';
 import { BucketHash, checkBucketState, type BucketState } from './bucket-hash.ts';
 import type { NodesLike } from './consistent-hash.ts';
 import { jumpOfHash } from './jump.ts';
@@ -46,7 +45,7 @@ export class MementoHash extends BucketHash {
 
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: MementoHashOptions = {}) {
-    super('MementoHash', checkOptions('options', options).hash ?? hashKey32);
+    super('MementoHash', options.hash ?? hashKey32);
     for (const node of this.checked(nodes)) this.name(this.addBucket(), node);
   }
 

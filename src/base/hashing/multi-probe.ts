@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { checkEqualWeight, type NodesLike } from './consistent-hash.ts';
 import { hashKey32, checkHash, type KeyHash } from './key.ts';
 import { LaidOut, type Layout } from './layout-hash.ts';
@@ -38,7 +38,7 @@ export class MultiProbe extends LaidOut {
   readonly #pointCache = new PointCache();
 
   constructor(nodes: NodesLike = [], options: MultiProbeOptions = {}) {
-    const { probes = 21, hash = hashKey32 } = checkOptions('options', options);
+    const { probes = 21, hash = hashKey32 } = options;
     super(hash);
     this.#nodeHash = hash;
     this.#probes = checkNumber('probes', probes, { min: 1, max: 1024 });

@@ -1,4 +1,3 @@
-import { checkOptions } from '../core/options.ts';
 import type { NodesLike } from './consistent-hash.ts';
 import { hashKey32, checkHash, type KeyHash } from './key.ts';
 import { LaidOut, type Layout } from './layout-hash.ts';
@@ -29,7 +28,7 @@ export class RendezvousHash extends LaidOut {
   readonly #nodeHash: KeyHash;
 
   constructor(nodes: NodesLike = [], options: RendezvousHashOptions = {}) {
-    const { hash = hashKey32 } = checkOptions('options', options);
+    const { hash = hashKey32 } = options;
     super(hash);
     this.#nodeHash = hash;
     this.addAll(nodes);

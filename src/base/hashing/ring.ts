@@ -3,7 +3,7 @@
  * `layOut` to rebuild the ring after a change.
  */
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import type { NodesLike } from './consistent-hash.ts';
 import { hashKey32, checkHash, type KeyHash } from './key.ts';
 import { LaidOut, type Layout } from './layout-hash.ts';
@@ -142,7 +142,7 @@ export class HashRing extends Ring {
 
   /** @param nodes - a list of node names or `[name, weight]` pairs, or an object that maps names to weights */
   constructor(nodes: NodesLike = [], options: HashRingOptions = {}) {
-    const { pointsPerNode = 160, hash = hashKey32 } = checkOptions('options', options);
+    const { pointsPerNode = 160, hash = hashKey32 } = options;
     super([], hash);
     this.#pointHash = hash;
     this.#pointsPerNode = checkNumber('pointsPerNode', pointsPerNode, { min: 1, max: 65_536 });

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkFunction, checkNumber } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import type { ConsistentHash } from './consistent-hash.ts';
 import type { Key, KeyLike } from './key.ts';
 
@@ -22,7 +22,7 @@ export type ZoneOf = (node: string) => string | readonly string[];
 export function spreadOverZones(hash: ConsistentHash, key: KeyLike, count: number, zoneOf: ZoneOf): string[] {
   checkNumber('count', count, { min: 0 });
   const nodes = hash.getN(key as Key, hash.nodes.length).map((name, position) => {
-    const zone = checkFunction('zoneOf', zoneOf)(name);
+    const zone = zoneOf(name);
     if (typeof zone === 'string') return { name, position, path: [zone] };
     if (Array.isArray(zone)) return { name, position, path: zone as readonly string[] };
     throw new InvalidOptionError(`zoneOf(${JSON.stringify(name)})`, zone, 'the name of a zone, or an array of names');

@@ -3,7 +3,7 @@
  * its exit, so a restarted process has a new gpid.
  */
 import { InvalidOptionError, MalformedError } from '../core/errors.ts';
-import { checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { canonicalIp } from './ip.ts';
 
 /**
@@ -57,7 +57,7 @@ const COLON = ':'.charCodeAt(0);
  */
 export function formatGpid(gpid: Gpid | string): string {
   if (typeof gpid === 'string') return formatGpid(parseOption('gpid', gpid, parseGpidFields));
-  const ip = canonicalIp(checkOptions('gpid', gpid, 'a Gpid, such as localGpid() from quorate/id/node').ip);
+  const ip = canonicalIp(gpid.ip);
   if (ip === null) throw new InvalidOptionError('ip', gpid.ip, 'an IPv4 or IPv6 address without a zone');
   const port = checkNumber('port', gpid.port, { min: 0, max: 65535 });
   const start = checkNumber('startTimeUs', gpid.startTimeUs, { min: 0 });
@@ -156,7 +156,7 @@ export function isRestartOf(newer: Gpid | string, older: Gpid | string): boolean
 
 /** The fields of a gpid that is given as an object or a string. */
 function fieldsOf(name: string, gpid: Gpid | string): Gpid {
-  return typeof gpid === 'string' ? parseGpidFields(gpid) : checkOptions(name, gpid, 'a gpid or its text');
+  return typeof gpid === 'string' ? parseGpidFields(gpid) : gpid;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** A message id is a gpid (global process id, which changes at every restart) followed by a counter. */
 import { InvalidOptionError, MalformedError, QuorateError } from '../core/errors.ts';
-import { checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { processOfWorkerThread, systemGlobals } from '../core/system.ts';
 import { compareGpids, formatGpid, parseGpid, parseGpidFields, parseOption, type Gpid } from './gpid.ts';
 
@@ -92,7 +92,7 @@ function sharedCounter(text: string): Counter {
 export function messageIds(gpid: Gpid | string, options: MessageIdsOptions = {}): MessageIds {
   const text = formatGpid(gpid);
   const prefix = `${text}/`;
-  const { first } = checkOptions('options', options);
+  const { first } = options;
   const counter = first === undefined ? sharedCounter(text) : { next: checkNumber('first', first, { min: 1 }) };
   return {
     next() {
@@ -140,5 +140,5 @@ export function compareMessageIds(a: MessageIdLike, b: MessageIdLike): number {
 }
 
 function partsOf(id: MessageIdLike): Exclude<MessageIdLike, string> {
-  return typeof id === 'string' ? parseMessageId(id) : checkOptions('id', id, 'a MessageId or its text');
+  return typeof id === 'string' ? parseMessageId(id) : id;
 }

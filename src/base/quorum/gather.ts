@@ -6,11 +6,11 @@ import { withCallerStack } from '../core/caller-stack.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
 import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.ts';
 import type { NodeId } from '../core/node-id.ts';
-import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../core/options.ts';
 import { isError, reasonOf } from '../core/reason.ts';
 import { ignoreRejection, isPromise } from '../core/callback-results.ts';
 import { throwIfFailure } from '../core/response.ts';
-import { checkClock } from '../core/system.ts';
+import { systemClock } from '../core/system.ts';
 import { checkSignal, holdProcess, linkAbortToBody, onAbort, onDeadline } from '../waiting/index.ts';
 import { isErrorStatus, isServerFailure, responseStatusOf } from '../core/http-status.ts';
 import { isUsersOwn } from '../core/outcome.ts';
@@ -177,18 +177,16 @@ export class GatherCall<Answer> {
     options: WithAsyncAccepts<GatherOptions<Answer>, Answer>,
   ) {
     const { members } = checkSystem('system', system);
-    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = checkOptions('options', options);
-    const clock = checkClock(options.clock);
+    const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
+    const clock = options.clock ?? systemClock;
     const { hedgeAfterMs, first } = options;
     checkNumber('timeoutMs', timeoutMs, DELAY_RANGE);
     if (hedgeAfterMs !== undefined) checkNumber('hedgeAfterMs', hedgeAfterMs, DELAY_RANGE);
     const positions = new Map(members.map((member, index) => [member, index]));
     const indexes = checkList('first', first ?? members, 'members').map((member) => positions.get(member) ?? -1);
     if (indexes.includes(-1)) throw new InvalidOptionError('first', first!.join(), 'members of the system');
-    if (options.accepts) checkFunction('accepts', options.accepts);
-    if (options.mayAsk) checkFunction('mayAsk', options.mayAsk);
     checkSignal(signal);
-    this.#request = checkFunction('request', request);
+    this.#request = request;
     this.#system = system;
     this.#options = options;
     this.#states = members.map(() => NOT_ASKED);

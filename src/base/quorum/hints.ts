@@ -3,7 +3,7 @@
  */
 import { OverloadedError } from '../core/errors.ts';
 import type { NodeId } from '../core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
+import { checkNumber, checkOptionKeys } from '../core/options.ts';
 import { throwIfFailure } from '../core/response.ts';
 import { checkSignal } from '../waiting/index.ts';
 import { copyData } from '../core/copy-data.ts';
@@ -49,7 +49,7 @@ export class Hints<Value> {
 
   /** @throws InvalidOptionError; OverloadedError when there are more entries than the limits allow */
   constructor(options: HintsOptions<Value> = {}) {
-    const perMemberLimit = checkNumber('maxHintsPerMember', checkOptions('options', options).maxHintsPerMember ?? 1, {
+    const perMemberLimit = checkNumber('maxHintsPerMember', options.maxHintsPerMember ?? 1, {
       min: 1,
     });
     this.#maxHints = checkNumber('maxHints', options.maxHints ?? Math.max(10_000, perMemberLimit), { min: 1 });

@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../core/errors.ts';
 import type { NodeId } from '../core/node-id.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../core/options.ts';
 import { throwIfFailure } from '../core/response.ts';
-import { checkClock } from '../core/system.ts';
+import { systemClock } from '../core/system.ts';
 import { onDeadline } from '../waiting/index.ts';
 import { isQuorum } from './decide.ts';
 import {
@@ -74,11 +74,11 @@ export interface ReadRepaired<Answer> {
 export async function readRepair<Answer>(
   options: ReadRepairOptions<Answer> | (Omit<ReadRepairOptions<Answer>, 'systems'> & { readonly system: QuorumSystem }),
 ): Promise<ReadRepaired<Answer>> {
-  const { read, write, compare, timeoutMs = DEFAULT_TIMEOUT_MS } = checkOptions('options', options);
+  const { read, write, compare, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   checkOptionKeys('readRepair', options, `${QUORUM_KEYS} system systems read write compare first`);
   const systems = toPair(options);
   const gatherOptions = pickOptions(options, `${QUORUM_KEYS} first`);
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   const deadline = clock.now() + timeoutMs;
   // Waits for a round of requests. Without `hedgeAfterMs`, asks all remaining members after half of the remaining time.
   const awaitRound = <T>(round: GatherCall<T>): Promise<Gathered<T>> => {
@@ -86,7 +86,6 @@ export async function readRepair<Answer>(
     return round.result.finally(onDeadline(clock, Math.max(0, deadline - clock.now()) / 2, () => round.askAll()));
   };
   const order = (a: Answer, b: Answer): number => checkNumber('compare(a, b)', compare(a, b), ANY_NUMBER);
-  checkFunction('read', read);
   const answers = new Map<NodeId, PromiseLike<Answer>>();
   const readOnce: MemberRequest<Answer> = (member, signal) => answers.set(member, read(member, signal)).get(member)!;
   const reads = new GatherCall(readOnce, systems.read, { ...gatherOptions, stopRest: false });
@@ -158,7 +157,7 @@ function toPair({
     return pairs.getOrInsertComputed(system, () => readWrite({ read: checkSystem('system', system), write: system }));
   }
   const allowed = 'a pair of systems from readWrite; to use one system for both, pass it as system instead';
-  const pair = checkOptions('systems', systems!, allowed);
+  const pair = systems!;
   if (isSystem(pair))
     throw new InvalidOptionError('systems.read', undefined, `a quorum system, and systems ${allowed}`);
   checkSystem('systems.read', pair.read);

@@ -4,8 +4,8 @@
  */
 import type { Cancel, Clock } from '../core/clock.ts';
 import type { NodeId } from '../core/node-id.ts';
-import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../core/options.ts';
-import { checkClock } from '../core/system.ts';
+import { checkList, checkNumber, checkOptionKeys, pickOptions } from '../core/options.ts';
+import { systemClock } from '../core/system.ts';
 import { onAbort, onDeadline } from '../waiting/index.ts';
 import {
   DEFAULT_TIMEOUT_MS,
@@ -66,13 +66,10 @@ export async function sloppyQuorum<Answer>(
   homes: QuorumSystem,
   options: WithAsyncAccepts<SloppyQuorumOptions<Answer>, Answer>,
 ): Promise<Gathered<Held<Answer>>> {
-  checkOptions('options', options, 'an object with fallbacks');
   checkOptionKeys('sloppyQuorum', options, `${QUORUM_KEYS} accepts stopRest fallbacks`);
-  checkFunction('request', request);
   const fallbacks = checkList('fallbacks', options.fallbacks, 'members');
   checkMembers('fallbacks', [...checkSystem('homes', homes).members, ...fallbacks]);
   if (options.hedgeAfterMs !== undefined) checkNumber('hedgeAfterMs', options.hedgeAfterMs, DELAY_RANGE);
-  if (options.accepts) checkFunction('accepts', options.accepts);
   return await new SloppyCall(request, homes, fallbacks, options).quorum.result;
 }
 
@@ -129,7 +126,7 @@ class SloppyCall<Answer> {
   ) {
     this.#request = request;
     this.#options = options;
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#deadline = this.#clock.now() + (options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
     this.#fallbacks = fallbacks;
     this.#freeFallbacks = [...fallbacks];

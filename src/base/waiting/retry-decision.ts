@@ -9,7 +9,7 @@ import {
   type QuorateErrorOptions,
   RETRY_LATER,
 } from '../core/errors.ts';
-import { checkNumber, checkOptions } from '../core/options.ts';
+import { checkNumber } from '../core/options.ts';
 import { causesOf, retryAfterOf } from '../core/reason.ts';
 import { backOffMs, type BackOff } from './back-off.ts';
 import { isProcessStopping } from './work.ts';
@@ -61,7 +61,7 @@ export class RetryLaterError extends QuorateError {
 
   /** @throws InvalidOptionError */
   constructor(options: { readonly delayMs: number }) {
-    const { delayMs } = checkOptions('options', options, 'an object with delayMs');
+    const { delayMs } = options;
     super('rate-limited', `the handler asked to run again in ${delayMs} ms`);
     this.retryAfterMs = checkNumber('delayMs', delayMs, { min: 0, max: MAX_DELAY_MS, integer: false });
     if (delayMs >= LIKELY_TIMESTAMP_MS)

@@ -7,7 +7,7 @@ import { constants } from 'node:os';
 import type { Cancel } from '../core/clock.ts';
 import { sharedSymbol } from '../core/copies.ts';
 import { isQuorateError, TimeoutError } from '../core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../core/options.ts';
+import { checkNumber, checkOptionKeys } from '../core/options.ts';
 import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.ts';
 import { systemClock } from '../core/system.ts';
 import { waitAtMost } from './timeout.ts';
@@ -79,10 +79,10 @@ let recentSignal: NodeJS.Signals | undefined;
  * @throws InvalidOptionError
  */
 export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions = {}): Cancel {
-  checkOptionKeys('stopOnSignals', checkOptions('options', options), 'timeoutMs exitAfterMs onError log');
+  checkOptionKeys('stopOnSignals', options, 'timeoutMs exitAfterMs onError log');
   const { exitAfterMs } = options;
   return register({
-    stop: checkFunction('stop', stop),
+    stop,
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, DURATION_RANGE),
     exitAfterMs: exitAfterMs === undefined ? undefined : checkNumber('exitAfterMs', exitAfterMs, DURATION_RANGE),
     log: options.log,

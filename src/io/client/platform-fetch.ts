@@ -2,7 +2,6 @@
  * The only caller of the global `fetch`. In Node.js it keeps requests on HTTP/1.1: over HTTP/2, `fetch` fails the
  * requests that a graceful GOAWAY turns away, and keeps using a dead connection (decision 49).
  */
-import { checkFunction } from '../../base/core/options.ts';
 
 /** The part of an undici `Dispatcher` that `fetch` uses. */
 interface Dispatcher {
@@ -51,7 +50,7 @@ export function resolveFetch<Custom extends (url: string, init: RequestInit) => 
 ): Custom | typeof fetch {
   if (option === undefined) return platformFetch;
   const global = globalThis.fetch;
-  if ((option as unknown) !== global) return checkFunction('fetch', option, 'a function like fetch');
+  if ((option as unknown) !== global) return option;
   const send: typeof fetch = (input, init) => platformFetch(input, init, global);
   return send;
 }

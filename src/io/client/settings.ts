@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { systemClock } from '../../base/core/system.ts';
 import { throttleReports } from './errors.ts';
 import { checkEngineTls, type EngineTls, type EngineTlsOptions } from './tls.ts';
 
@@ -30,8 +30,8 @@ export interface ServerSettings {
 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkServerOptions(options: ServerOptions): ServerSettings {
-  const { callTimeoutMs = 5000, random } = checkOptions('options', options);
-  const clock = checkClock(options.clock);
+  const { callTimeoutMs = 5000, random } = options;
+  const clock = options.clock ?? systemClock;
   const reportAlways = reporter(options, 'a connection to the store failed');
   const reportThrottled = throttleReports(clock, reportAlways, 0);
   const report: Report = (error) => (isQuorateError(error, 'went-back') ? reportAlways : reportThrottled)(error);

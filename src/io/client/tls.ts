@@ -1,6 +1,6 @@
 import { isBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { normalizePem } from '../../base/core/pem.ts';
 
 /**
@@ -38,7 +38,7 @@ export type EngineTls = { readonly [Name in keyof EngineTlsOptions]: string } & 
  */
 export function checkEngineTls(tls: boolean | EngineTlsOptions = false): EngineTls | null {
   if (typeof tls === 'boolean') return tls ? {} : null;
-  const { ca, cert, key, servername } = checkOptions('tls', tls, 'true, or an object { ca, cert, key }');
+  const { ca, cert, key, servername } = tls;
   checkOptionKeys('tls', tls, 'ca cert key servername');
   checkServerName(servername);
   const hasIdentity = cert !== undefined || key !== undefined;

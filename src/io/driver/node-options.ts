@@ -1,9 +1,8 @@
 import type { Clock } from '../../base/core/clock.ts';
 import type { Journal } from '../../base/core/journal.ts';
 import type { FixedMembers } from '../../base/core/members.ts';
-import { checkOptions } from '../../base/core/options.ts';
 import { resolveLogOption, resolveOnError, type ReportOptions } from '../../base/core/report.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { systemClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { checkMethods } from './check-methods.ts';
 import { checkGroup } from './group.ts';
@@ -37,7 +36,6 @@ export function resolveNodeOptions(
   protocol: string,
   canJoin = false,
 ): Required<NodeOptions> & { readonly members: readonly Member[] } {
-  checkOptions('options', options, 'an object with a transport and a journal');
   const { transport, journal, group = protocol, members = {} } = options;
   checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
   checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
@@ -45,7 +43,7 @@ export function resolveNodeOptions(
   return {
     transport,
     journal,
-    clock: checkClock(options.clock),
+    clock: options.clock ?? systemClock,
     group,
     members: checkMembers(members, transport.id, transport, canJoin),
   };

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import type { WarningOwner } from '../../base/core/report.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import { checkCallOptions, type CallOptions } from './call-options.ts';
@@ -20,7 +20,7 @@ export function checkReadyOptions(
   options: ReadyOptions,
   owner: WarningOwner,
 ): { readonly timeoutMs: number; readonly signal: AbortSignal | undefined } {
-  const { timeoutMs = READY_TIMEOUT_MS } = checkOptions('options', options);
+  const { timeoutMs = READY_TIMEOUT_MS } = options;
   if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
   checkCallOptions('ready', options, 'signal timeoutMs', owner);
   return { timeoutMs, signal: checkSignal(options.signal) };

@@ -8,10 +8,10 @@ import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
 import { ClosedError, OverloadedError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { isCount } from '../../base/core/parsing.ts';
 import { reporter, createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.ts';
 import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.ts';
 import { checkCallOptions } from './call-options.ts';
@@ -225,8 +225,7 @@ export class ChannelRequests implements Requests {
   #closed = false;
 
   constructor(channel: Channel, options: RequestsOptions) {
-    checkOptions('options', options);
-    const clock = checkClock(options.clock);
+    const clock = options.clock ?? systemClock;
     const { handler = null, timeoutMs = 5000, maxPending = 4096, random = systemRandom } = options;
     const minServing = checkNumber('maxServingPerPeer', options.maxServingPerPeer ?? 1, { min: 1 });
     const maxServing = checkNumber('maxServing', options.maxServing ?? Math.max(4096, minServing), { min: 1 });
@@ -466,5 +465,5 @@ export class ChannelRequests implements Requests {
 }
 
 function checkHandler(handler: RequestHandler): RequestHandler {
-  return checkFunction('handler', handler, 'a function that answers requests');
+  return handler;
 }

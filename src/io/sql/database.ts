@@ -4,10 +4,10 @@
  */
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { retryTemporary, waitAtMost } from '../../base/waiting/index.ts';
 import { classifySqlError, preparedFaultOf } from './errors.ts';
 import { LeasedConnection, databaseUnavailable } from './leased-connection.ts';
@@ -146,14 +146,14 @@ export class Database {
 
   /** @throws InvalidOptionError */
   constructor(options: DatabaseOptions) {
-    const { dialect, connect, maxRetries = 10, clock, random = systemRandom } = checkOptions('options', options);
+    const { dialect, connect, maxRetries = 10, clock, random = systemRandom } = options;
     checkOptionKeys('Database', options, OPTION_KEYS);
     if (!DIALECTS.includes(dialect)) throw new InvalidOptionError('dialect', dialect, 'postgres, mysql or sqlite');
     this.dialect = dialect;
-    this.#connect = checkFunction('connect', connect);
+    this.#connect = connect;
     this.#maxRetries = checkNumber('maxRetries', maxRetries, { min: 0, integer: true });
-    this.clock = checkClock(clock);
-    this.#random = checkFunction('random', random);
+    this.clock = clock ?? systemClock;
+    this.#random = random;
   }
 
   /** @internal */

@@ -1,6 +1,5 @@
 /** Converts the placeholders in the library's own SQL statements to the style that a database or an ORM expects. */
 import { QuorateError } from '../../base/core/errors.ts';
-import { checkFunction } from '../../base/core/options.ts';
 import { causesOf, reasonOf } from '../../base/core/reason.ts';
 import type { SqlDialect } from './database.ts';
 import { classifySqlError, fullReasonOf, isForbidden } from './errors.ts';
@@ -47,7 +46,6 @@ const ANY_PARAMETER_OR_QUOTED = /* @__PURE__ */ (() => new RegExp(`${PARAMETER_O
  * @throws InvalidOptionError
  */
 export function templateQuery(run: (parts: TemplateStringsArray, ...values: never[]) => unknown): DriverQuery {
-  checkFunction('run', run);
   return (text, values) => {
     const [parts, ordered] = [[] as string[], [] as unknown[]];
     let from = 0;

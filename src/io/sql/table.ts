@@ -1,6 +1,6 @@
 /** Defines, creates and cleans up a single table that the library keeps in the user's database, such as an outbox. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { autocommitWrite } from './autocommit.ts';
 import type { Database, SqlDialect } from './database.ts';
 import { checkFormat, locateTable, prepareTables } from './format.ts';
@@ -70,7 +70,7 @@ export function checkName(option: string, name: string): string {
 
 /** The option `table` of a class that has no other option. @throws InvalidOptionError */
 export function readTableOption(call: string, options: { readonly table?: string }, defaultName: string): string {
-  const { table = defaultName } = checkOptionKeys(call, checkOptions('options', options), 'table');
+  const { table = defaultName } = checkOptionKeys(call, options, 'table');
   return table;
 }
 

@@ -5,7 +5,7 @@
 import { checkBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import type { CheckpointOptions, JournalRecord, ReadOptions, ReplayOptions } from '../../base/core/journal.ts';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 
 const GROUP_NAME = /^[\x20-\x7e]{1,64}$/;
@@ -71,7 +71,7 @@ export function checkRead(
   to: number,
   options: ReadOptions,
 ): { maxBytes: number; signal: AbortSignal | undefined } {
-  checkOptionKeys('read', checkOptions('options', options), 'maxBytes signal');
+  checkOptionKeys('read', options, 'maxBytes signal');
   const { maxBytes = DEFAULT_READ_BYTES } = options;
   checkGroup(group);
   checkNumber('from', from, { min: 0 });
@@ -89,7 +89,7 @@ export function checkCheckpointRead(group: string, offset: number, maxBytes: num
 
 /** Checks the options of a replay. @throws InvalidOptionError naming what is wrong */
 export function checkReplay(options: ReplayOptions): ReplayOptions {
-  if (checkOptions('options', options).group !== undefined) checkGroup(options.group);
+  if (options.group !== undefined) checkGroup(options.group);
   return checkOptionKeys('replay', options, 'group signal');
 }
 

@@ -14,7 +14,7 @@ import type {
   ReplayItem,
   ReplayOptions,
 } from '../../base/core/journal.ts';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecords, checkReplay } from './check-records.ts';
 
@@ -92,7 +92,7 @@ export class MemoryJournal implements Journal {
 
   constructor(options: MemoryJournalOptions = {}) {
     checkOptionKeys('MemoryJournal', options, 'store');
-    this.#store = checkOptions('options', options).store ?? new MemoryStore();
+    this.#store = options.store ?? new MemoryStore();
     if (!isInstance(this.#store, MemoryStore)) throw new InvalidOptionError('store', this.#store, 'a MemoryStore');
     for (const group of this.#store.groups.values()) group.checkpointing = false;
   }

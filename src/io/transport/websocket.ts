@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { DialingNode, type StreamTransport } from './stream/node.ts';
 import { checkStreamOptions, STREAM_KEYS, type StreamTransportOptions } from './stream/options.ts';
 import { checkUrl, PING_INTERVAL_MS } from './websocket/address.ts';
@@ -29,11 +29,7 @@ export async function openWebSocketTransport(
 ): Promise<StreamTransport> {
   checkOptionKeys('openWebSocketTransport', options, `${STREAM_KEYS} WebSocket`);
   // Pages without HTTPS have no `randomUUID`.
-  const { id = `client-${crypto.getRandomValues(new Uint32Array(4)).join('-')}` } = checkOptions(
-    'options',
-    options,
-    'an object with cluster',
-  );
+  const { id = `client-${crypto.getRandomValues(new Uint32Array(4)).join('-')}` } = options;
   const checked = checkStreamOptions({ ...options, id }, checkUrl, PING_INTERVAL_MS);
   const WebSocket = options.WebSocket ?? globalThis.WebSocket;
   if (typeof WebSocket !== 'function') throw new InvalidOptionError('WebSocket', WebSocket, 'a WebSocket class');

@@ -7,9 +7,9 @@ import { copyData } from '../../base/core/copy-data.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import type { FixedMembers, ListedMember } from '../../base/core/members.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
-import { checkClock, systemClock } from '../../base/core/system.ts';
+import { systemClock } from '../../base/core/system.ts';
 import type { Channel, Transport } from '../../base/core/transport.ts';
 import { ChannelDriver, type NodeStatus } from '../../io/driver/channel-driver.ts';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.ts';
@@ -116,11 +116,11 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   constructor(options: CausalBroadcastOptions) {
     super();
     const allowed = 'an object with transport and members';
-    const { transport, members, channelName = 'causal-broadcast', clock } = checkOptions('options', options, allowed);
+    const { transport, members, channelName = 'causal-broadcast', clock } = options;
     this.#report = reporter(checkOptionKeys('CausalBroadcast', options, OPTION_KEYS), 'causal broadcast failed');
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
-    const checkedClock = checkClock(clock ?? systemClock);
+    const checkedClock = clock ?? systemClock ?? systemClock;
     const memberIds = isMemberSource(members) ? [] : readMembers(members);
     // Sequence numbers start at the current time in microseconds, which also serves as the incarnation number. So a
     // restarted process never reuses a sequence number, unless it sent a million values a second.

@@ -7,7 +7,7 @@
 import { mergeVectors, pruneVector, type VersionVector } from '../../base/clock/vector.ts';
 import { BaseMachine } from '../../base/core/base-machine.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.ts';
 import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.ts';
 
@@ -77,11 +77,7 @@ export class CausalBroadcastMachine extends BaseMachine<
   /** @throws InvalidOptionError */
   constructor(options: BroadcastOptions, state: BroadcastState) {
     super(state);
-    const {
-      exchangeEveryMs = 200,
-      giveUpAfterMs = GIVE_UP_AFTER_MS,
-      maxKept = DEFAULT_MAX_BUFFERED,
-    } = checkOptions('options', options);
+    const { exchangeEveryMs = 200, giveUpAfterMs = GIVE_UP_AFTER_MS, maxKept = DEFAULT_MAX_BUFFERED } = options;
     this.#options = {
       exchangeEveryMs: checkNumber('exchangeEveryMs', exchangeEveryMs, { min: 1, integer: false }),
       giveUpAfterMs: checkNumber('giveUpAfterMs', giveUpAfterMs, { min: exchangeEveryMs, integer: false }),

@@ -1,4 +1,4 @@
-import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import type { LogOptions } from '../../base/core/report.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { Member } from '../../io/driver/members.ts';
@@ -24,8 +24,8 @@ interface Log extends LogOptions {
 
 /** Opens a source of a log's voters and learners. */
 export function openMemberSource(sources: Sources, log: Log, options: LogEndpointsOptions = {}): EndpointSource {
-  checkOptionKeys('endpoints', checkOptions('options', options), 'toEndpoint signal', log);
-  const toEndpoint = checkFunction('toEndpoint', options.toEndpoint ?? (({ id }: Member) => id));
+  checkOptionKeys('endpoints', options, 'toEndpoint signal', log);
+  const toEndpoint = options.toEndpoint ?? (({ id }: Member) => id);
   const newest = (): Endpoint[] | undefined => {
     const members = log.currentMembers().map((member) => ({ ...member }));
     return members.length === 0 ? undefined : toEndpoints(members, toEndpoint);

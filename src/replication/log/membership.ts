@@ -1,7 +1,7 @@
 /** Validates membership changes, and computes the steps from the current members to the requested ones. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { checkList, checkOptions } from '../../base/core/options.ts';
+import { checkList } from '../../base/core/options.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import {
   checkMember,
@@ -93,7 +93,6 @@ export function parseMembership(value: unknown): Membership | undefined {
  * @throws InvalidOptionError
  */
 export function checkChange(change: MembershipRequest, transport: Transport): MembershipChange {
-  checkOptions('change', change, "an object such as { type: 'remove', member: 'c' }");
   switch (change.type) {
     case 'set': {
       const check = (option: 'voters' | 'learners'): Member[] =>

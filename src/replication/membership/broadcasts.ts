@@ -7,7 +7,7 @@ import { messagePackCodec } from '../../base/codec/messagepack.ts';
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError, OverloadedError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { checkSignal, waitAtMost } from '../../base/waiting/index.ts';
 import type { MembershipCommand } from './commands.ts';
 import { MAX_EVENTS } from './dissemination.ts';
@@ -130,7 +130,7 @@ export class Broadcasts {
     options: QueryOptions,
     awaitJoin?: () => Promise<void>,
   ): Promise<QueryResult> {
-    checkOptionKeys('query', checkOptions('options', options), QUERY_KEYS);
+    checkOptionKeys('query', options, QUERY_KEYS);
     const signal = checkSignal(options.signal);
     const relays = checkNumber('relays', options.relays ?? 0, { min: 0, max: MAX_RELAYS });
     const body = this.#encode(name, value);
@@ -155,7 +155,7 @@ export class Broadcasts {
 
   /** Registers the handler for queries with this name. */
   answer(name: string, handler: QueryHandler): void {
-    this.#handlers.set(name, checkFunction('handler', handler, 'a function that answers queries'));
+    this.#handlers.set(name, handler);
   }
 
   /**

@@ -4,12 +4,12 @@ import { copyData } from '../../base/core/copy-data.ts';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.ts';
 import { listMembers, type FixedMembers } from '../../base/core/members.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { createWarnOnce, reporter, resolveOnError } from '../../base/core/report.ts';
 import type { Report, ReportOptions, WarnOnce } from '../../base/core/report.ts';
-import { checkClock, systemSeed } from '../../base/core/system.ts';
+import { systemSeed, systemClock } from '../../base/core/system.ts';
 import type { Channel, Transport } from '../../base/core/transport.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
 import type { WithGpidOrText } from '../../base/id/gpid.ts';
@@ -162,18 +162,14 @@ export class Membership extends Emitter<MembershipEvents> {
    */
   constructor(options: WithGpidOrText<MembershipOptions>) {
     super();
-    const {
-      transport,
-      channelName = 'membership',
-      seed = systemSeed(),
-    } = checkOptions('options', options, 'an object with a gpid and a transport');
+    const { transport, channelName = 'membership', seed = systemSeed() } = options;
     checkOptionKeys('Membership', options, `transport gpid ${MEMBERSHIP_KEYS}`);
     this.#warnOnce = createWarnOnce(options);
     this.#report = reporter(options, 'membership has a problem');
     this.#hasOnError = Boolean(resolveOnError(options));
     if (typeof (transport as Partial<Transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#transport = transport;
     this.#channel = transport.channel(channelName);
     const { maxBytes, maxDatagramBytes } = this.#channel.supports;
@@ -213,7 +209,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws QuorateError with code `same-id` when a running member that started later has the same name
    */
   async join(seeds: FixedMembers, options: JoinOptions = {}): Promise<void> {
-    checkOptionKeys('join', checkOptions('options', options), 'signal timeoutMs', this.#warnOnce);
+    checkOptionKeys('join', options, 'signal timeoutMs', this.#warnOnce);
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? JOIN_TIMEOUT_MS, { min: 1, integer: false });
     const listed = listMembers('seeds', seeds);

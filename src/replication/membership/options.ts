@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { checkBoolean, checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { formatGpid, type Gpid, type WithGpidOrText } from '../../base/id/gpid.ts';
 import { checkMetadata, type MemberMetadata } from './member.ts';
 
@@ -171,7 +171,7 @@ const MIN_MESSAGE_BYTES = 900;
  * @throws InvalidOptionError naming the option, the value and what is allowed
  */
 export function resolveOptions(options: WithGpidOrText<MembershipMachineOptions>): ResolvedOptions {
-  const { preset = 'lan', gpid, name, address = null } = checkOptions('options', options, 'an object with a gpid');
+  const { preset = 'lan', gpid, name, address = null } = options;
   if (typeof preset !== 'string' || !Object.hasOwn(presets, preset))
     throw new InvalidOptionError('preset', preset, "'local', 'lan' or 'wan'");
   const numbers = { ...DEFAULTS, ...presets[preset] } as Record<keyof typeof DEFAULTS, number>;
@@ -196,7 +196,7 @@ export function resolveOptions(options: WithGpidOrText<MembershipMachineOptions>
     run: formatGpid(gpid),
     metadata: checkMetadata(options.metadata ?? {}),
     suspicionConfirmations: checkNumber('suspicionConfirmations', suspicionConfirmations, { min: 0 }),
-    stretchTimeout: checkBoolean('stretchTimeout', options.stretchTimeout ?? false),
+    stretchTimeout: options.stretchTimeout ?? false,
     maxMessageBytes,
     maxPacketBytes: Math.min(
       checkNumber('maxPacketBytes', maxPacketBytes, { min: MIN_MESSAGE_BYTES }),

@@ -5,8 +5,8 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../base/core/errors.ts';
 import { isPlain } from '../../base/core/is-plain.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import { systemClock } from '../../base/core/system.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
 import { afterEffects, afterUserCode } from '../../base/core/outcome.ts';
 import { checkSignal, waitAtMost } from '../../base/waiting/index.ts';
@@ -136,23 +136,20 @@ export class SessionReplica {
 
   /** @throws InvalidOptionError */
   constructor(options: SessionReplicaOptions) {
-    const { positions, onChange, settle, endOf, isRetired, maxTokenBytes, timeoutMs, maxWaiting, clock } = checkOptions(
-      'options',
-      options,
-    );
+    const { positions, onChange, settle, endOf, isRetired, maxTokenBytes, timeoutMs, maxWaiting, clock } = options;
     checkKeys(options);
     this.#options = {
-      positions: checkFunction('positions', positions),
+      positions,
       flush: async () => options.flush?.(), // called as a method, because CRDT replicas need `this`
-      settle: settle === undefined ? async (call) => call() : checkFunction('settle', settle),
-      endOf: endOf === undefined ? () => undefined : checkFunction('endOf', endOf),
-      isRetired: isRetired === undefined ? () => false : checkFunction('isRetired', isRetired),
+      settle: settle === undefined ? async (call) => call() : settle,
+      endOf: endOf === undefined ? () => undefined : endOf,
+      isRetired: isRetired === undefined ? () => false : isRetired,
       maxTokenBytes: maxTokenBytes === undefined ? Infinity : checkNumber('maxTokenBytes', maxTokenBytes, { min: 2 }),
       timeoutMs: checkNumber('timeoutMs', timeoutMs ?? 1000, { min: 0, integer: false }),
       maxWaiting: checkNumber('maxWaiting', maxWaiting ?? 1000, { min: 1 }),
-      clock: checkClock(clock),
+      clock: clock ?? systemClock,
     };
-    this.#stopListening = checkFunction('onChange', onChange)(() => this.#scheduleCheck());
+    this.#stopListening = onChange(() => this.#scheduleCheck());
   }
 
   /** How many calls wait for this replica to catch up. */
@@ -376,11 +373,6 @@ export function positionsOf(
   shard = 'state',
   epoch = 0,
 ): Pick<SessionReplicaOptions, 'positions' | 'onChange' | 'settle'> {
-  checkFunction(
-    'member.onApplied',
-    checkOptions('member', member, MEMBER_DESCRIPTION).onApplied,
-    `a method of ${MEMBER_DESCRIPTION}`,
-  );
   return {
     positions: () => ({ [shard]: { epoch, index: member.status().appliedIndex } }),
     onChange: (listener) => member.onApplied(listener),

@@ -4,7 +4,6 @@
  */
 import { allocateBytes, checkBytes, joinBytes } from '../../base/core/bytes.ts';
 import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../base/core/counts.ts';
-import { checkOptions } from '../../base/core/options.ts';
 import { limitsToArray, limitsFromArray, resolveLimits, type SessionLimits } from './limits.ts';
 import { FIRST_RULES, NEWEST_RULES } from './rules.ts';
 
@@ -192,7 +191,6 @@ export function plainCommand(payload: Uint8Array): Uint8Array {
  * @throws InvalidOptionError
  */
 export function sessionLimits(limits: Partial<SessionLimits>): Uint8Array {
-  checkOptions('limits', limits, 'an object of limits');
   return encodeSessionCommand({ type: 'limits', limits: resolveLimits(limits) });
 }
 

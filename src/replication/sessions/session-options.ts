@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reporter, createWarnOnce, type Report, type ReportOptions } from '../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { isWorthRepeating, type RepeatOptions, type SessionRetryRules } from './retrying-call.ts';
 import { isSessionId } from './session-command.ts';
 
@@ -76,7 +76,7 @@ export function resolveOptions(options: SessionOptions): ResolvedOptions {
   const maxOutstanding = checkNumber('maxOutstanding', options.maxOutstanding ?? Number.MAX_SAFE_INTEGER, { min: 1 });
   const maxWaiting = checkNumber('maxWaiting', options.maxWaiting ?? 4096, { min: 0 });
   const callTimeoutMs = checkTimeout(options.callTimeoutMs);
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   const rules = { clock, random, repeat, minPauseMs, maxPauseMs, callTimeoutMs, warnOnce: createWarnOnce(options) };
   const report = reporter(options, 'a session could not be kept alive');
   return { id, rules, signal, maxOutstanding, maxWaiting, keepAlive, report };

@@ -2,7 +2,6 @@
 import { withCallerStack } from '../../base/core/caller-stack.ts';
 import type { Clock } from '../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
-import { checkOptions } from '../../base/core/options.ts';
 import { isDefiniteRefusal } from '../../base/core/outcome.ts';
 import { isError } from '../../base/core/reason.ts';
 import type { ReportOptions } from '../../base/core/report.ts';
@@ -128,7 +127,7 @@ export class Caller {
 
   /** Builds an object with a method for each command and query of the state. */
   calls<State extends AnyState>(settings: CallSettings = {}): Calls<State> {
-    const { signal, reads = 'linearizable' } = checkOptions('settings', settings);
+    const { signal, reads = 'linearizable' } = settings;
     checkCallOptions('with', settings, 'signal reads', this.#options.reporting);
     if (reads !== 'linearizable' && reads !== 'local') {
       throw new InvalidOptionError('reads', reads, "'linearizable' or 'local'");

@@ -2,9 +2,9 @@ import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import type { FixedMembers } from '../../base/core/members.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reporter, type ReportOptions } from '../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { closeAfterDrain } from '../../base/waiting/work.ts';
 import { checkGroup } from '../../io/driver/group.ts';
@@ -130,7 +130,6 @@ const MAX_WATCHES = 60_000;
 
 /** Checks the settings and fills in the defaults. @throws InvalidOptionError */
 export function checkClientSettings(options: ClientSettings): CheckedSettings {
-  checkOptions('options', options);
   const { state, group = 'raft', callTimeoutMs = 30_000, maxWatches = 50_000, random = systemRandom } = options;
   if (typeof (Object(state) as Partial<AnyState>).commands !== 'object') {
     throw new InvalidOptionError('state', state, 'the result of defineState');
@@ -140,7 +139,7 @@ export function checkClientSettings(options: ClientSettings): CheckedSettings {
     group: checkGroup(group),
     callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, max: 2 ** 31 - 1, integer: false }),
     maxWatches: checkNumber('maxWatches', maxWatches, { min: 1, max: MAX_WATCHES }),
-    clock: checkClock(options.clock),
+    clock: options.clock ?? systemClock,
     random,
     reporting: checkReporting(options),
   };

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import type { Part } from './cluster/groups.ts';
 import type { CollectionKind } from './collections/collection.ts';
 import type { CommandContext, QueryContext } from './context.ts';
@@ -177,7 +177,7 @@ export const defineBuiltInState = ((...args: Parameters<typeof defineState>): An
   Object.freeze({ ...defineState(...args), isBuiltIn: true })) as typeof defineState;
 
 function checkVersion(options: VersionOptions): VersionOptions {
-  const checked = checkOptions('options', options);
+  const checked = options;
   // Throw rather than warn: with a misspelled `migrate`, the data would get the new version without being migrated.
   const unknown = Object.keys(checked).find((key) => !['version', 'migrate', 'revert'].includes(key));
   if (unknown !== undefined) throw new InvalidOptionError('a key of options', unknown, 'version, migrate or revert');
@@ -186,7 +186,7 @@ function checkVersion(options: VersionOptions): VersionOptions {
   if (version === 1 && migrations.length > 0) {
     throw new InvalidOptionError('version', checked.version, `2 or more, for ${migrations[0]} to run`);
   }
-  return { version, ...Object.fromEntries(migrations.map((name) => [name, checkFunction(name, checked[name]!)])) };
+  return { version, ...Object.fromEntries(migrations.map((name) => [name, checked[name]!])) };
 }
 
 /** Names are short, because commands and snapshots store their length in one byte. */
@@ -201,7 +201,7 @@ export function isName(name: unknown): boolean {
 }
 
 function checkNames(option: string, record: object, example: string): void {
-  for (const name of Object.keys(checkOptions(option, record, `an object such as ${example}`))) {
+  for (const name of Object.keys(record)) {
     if (isName(name)) continue;
     const allowed = `1 to 64 letters, digits and underscores, not ${RESERVED.join(' or ')}, and begin with a letter`;
     throw new InvalidOptionError(`a name in ${option}`, name, allowed);
@@ -210,5 +210,4 @@ function checkNames(option: string, record: object, example: string): void {
 
 function checkFunctions(option: string, functions: object): void {
   checkNames(option, functions, '{ put: ({ values }, key, value) => values.set(key, value) }');
-  for (const [name, value] of Object.entries(functions)) checkFunction(`${option}.${name}`, value as () => unknown);
 }

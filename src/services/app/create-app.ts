@@ -1,7 +1,7 @@
 import { evictOldest } from '../../base/collections/evict.ts';
 import { sharedWeakMap } from '../../base/core/copies.ts';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkOptions, pickOptions } from '../../base/core/options.ts';
+import { pickOptions } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { outageOf } from '../../io/client/outage.ts';
 import type { AnyState } from '../../replication/state/define.ts';
@@ -76,7 +76,6 @@ function getOrCreateLimiter(
   rule: Parameters<RunningApp['rateLimiter']>[1],
 ): SharedRateLimiter {
   if (!isValidName(name)) throw new InvalidOptionError('the name of the limiter', name, VALID_NAME);
-  checkOptions('rule', rule, 'an object with limit and windowMs');
   const plainOptions = Object.entries(rule).filter(([, value]) => typeof value !== 'object');
   const key = JSON.stringify([name, plainOptions.sort()]);
   const limiter =

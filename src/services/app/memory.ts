@@ -1,5 +1,5 @@
 import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { systemClock } from '../../base/core/system.ts';
 import { debtAfter, prefixOf, type Charge } from '../../traffic/resilience/fleet/limit-store.ts';
 import {
   SHARED_KEYS,
@@ -36,7 +36,7 @@ export function memoryEngine(options: LinkOptions): AppEngine {
  */
 class MemoryRateLimiter extends SharedRateLimiter {
   constructor(options: SharedRateLimiterOptions) {
-    const clock = checkClock(options.clock);
+    const clock = options.clock ?? systemClock;
     super(checkOptionKeys('rateLimiter', options, SHARED_KEYS), (rule) => {
       const fullAt = new KeyedNumbers(1, (rule.windowMs * rule.burst) / rule.limit, options.maxKeys ?? 1_000_000);
       const chargeKey = (charge: Charge, capacity: number): number => {

@@ -2,7 +2,7 @@ import { isTemporary } from '../../base/core/error-meaning.ts';
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { systemClock } from '../../base/core/system.ts';
 import { checkSignal, retryTemporary, withTimeout } from '../../base/waiting/index.ts';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.ts';
 import { BACK_OFF } from '../engine-client/link.ts';
@@ -21,7 +21,7 @@ export async function waitForEngine(
     settings,
   );
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
-  const clock = checkClock(settings.clock);
+  const clock = settings.clock ?? systemClock;
   let cause: unknown;
   const mayRetry = (error: unknown): boolean => {
     cause = error;

@@ -5,7 +5,6 @@
 import { sharedWeakMap } from '../../base/core/copies.ts';
 import { isTemporary } from '../../base/core/error-meaning.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
-import { checkFunction } from '../../base/core/options.ts';
 import { resolveOnError, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.ts';
 import type { CoordinationStore } from './store.ts';
 
@@ -41,7 +40,6 @@ const settingsByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, Backgro
 
 /** Remembers the options of a store for its sessions, watches and recipes. @throws InvalidOptionError */
 export function setStoreOptions(store: CoordinationStore, { onError, log, random }: StoreOptions): void {
-  if (random !== undefined) checkFunction('random', random);
   settingsByStore.set(store, { onError, log, random, reporters: new Map() });
   createStoreReporter(store, {}, SESSION_FAILED); // creating a reporter validates the onError and log options
 }

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
 import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
 import { asInterruption } from '../../base/core/interruption.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { afterEffects } from '../../base/core/outcome.ts';
 import type { Report } from '../../base/core/report.ts';
 import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal, observeLease } from '../../base/waiting/index.ts';
@@ -64,7 +64,7 @@ import { watchEvents } from './watches.ts';
  */
 export function createStore(engine: StoreEngine, options: StoreOptions = {}): CoordinationStore {
   const store = new EngineStore(engine);
-  setStoreOptions(store, checkOptionKeys('createStore', checkOptions('options', options), STORE_KEYS));
+  setStoreOptions(store, checkOptionKeys('createStore', options, STORE_KEYS));
   return store;
 }
 
@@ -335,7 +335,7 @@ class EngineStore implements CoordinationStore {
   /** Checks that a call may start, and returns its signal. @throws the signal's reason; ClosedError */
   #checkCall(options: CallOptions): AbortSignal | undefined {
     if (this.#isClosed) throw new ClosedError(`the store (${this.engine})`);
-    return checkSignal(checkOptions('options', options).signal);
+    return checkSignal(options.signal);
   }
 
   close(): Promise<void> {

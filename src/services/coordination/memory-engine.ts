@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
+import { systemClock } from '../../base/core/system.ts';
 import { WakeablePause } from '../../base/waiting/index.ts';
 import { lowerBound } from '../../replication/state/collections/sorted-keys.ts';
 import type { StoreOptions } from './background.ts';
@@ -22,8 +22,8 @@ export interface MemoryStoreOptions extends StoreOptions {
  * process, and other processes cannot see it.
  */
 export function memoryStore(options: MemoryStoreOptions = {}): CoordinationStore {
-  const { clock } = checkOptionKeys('memoryStore', checkOptions('options', options), `clock ${STORE_KEYS}`);
-  return createStore(new MemoryEngine(checkClock(clock)), pickOptions(options, STORE_KEYS));
+  const { clock } = checkOptionKeys('memoryStore', options, `clock ${STORE_KEYS}`);
+  return createStore(new MemoryEngine(clock ?? systemClock), pickOptions(options, STORE_KEYS));
 }
 
 interface Row {

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
 import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
 import { asInterruption } from '../../base/core/interruption.ts';
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import type { Report, ReportOptions } from '../../base/core/report.ts';
 import { backOffMs, onDeadline, waitAtMost, holdProcessUntil, withTimeout } from '../../base/waiting/index.ts';
@@ -71,7 +71,7 @@ interface RenewingSessionOptions {
 
 /** Validates the `ttlMs` option, and returns it or its default. @throws InvalidOptionError */
 export function checkTtl(options: SessionOptions, minMs = 1000): number {
-  const { ttlMs = 15_000 } = checkOptions('options', options);
+  const { ttlMs = 15_000 } = options;
   return checkNumber('ttlMs', ttlMs, { min: minMs, max: 86_400_000, integer: false });
 }
 

@@ -1,7 +1,7 @@
 /** Timeout, retry and backoff helpers for calls on a store. */
 import { isTemporary } from '../../base/core/error-meaning.ts';
 import { isQuorateError, TimeoutError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { type LogOptions, type Report } from '../../base/core/report.ts';
 import {
   backOffMs,
@@ -37,7 +37,7 @@ const BACKGROUND_BACKOFF = { backoffMs: 50, maxBackoffMs: 5000 };
 /** Validates options that consist only of `signal`, and returns it. @throws the signal's reason; InvalidOptionError */
 export function signalOf(call: string, options: CallOptions | undefined, owner?: LogOptions): AbortSignal | undefined {
   if (options === undefined) return undefined;
-  return checkSignal(checkOptionKeys(call, checkOptions('options', options), 'signal', owner).signal);
+  return checkSignal(checkOptionKeys(call, options, 'signal', owner).signal);
 }
 
 /**
@@ -56,7 +56,7 @@ export async function withLockOptions<Result>(
   wait: (signal: AbortSignal | undefined) => Promise<Result>,
   tryAcquire?: (signal: AbortSignal | undefined) => Promise<Result | null>,
 ): Promise<Result> {
-  const { timeoutMs = Infinity } = checkOptionKeys(call, checkOptions('options', options), 'signal timeoutMs', logging);
+  const { timeoutMs = Infinity } = checkOptionKeys(call, options, 'signal timeoutMs', logging);
   const signal = checkSignal(options.signal);
   if (timeoutMs === Infinity) return wait(signal);
   checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });

@@ -6,7 +6,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { sharedWeakMap } from '../../base/core/copies.ts';
 import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
 import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
-import { checkFunction, checkNumber, pickOptions } from '../../base/core/options.ts';
+import { checkNumber, pickOptions } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import {
   resolveOnError,
@@ -16,7 +16,7 @@ import {
   type ReportOptions,
   type WarnOnce,
 } from '../../base/core/report.ts';
-import { checkClock, systemRandomId, systemRandom } from '../../base/core/system.ts';
+import { systemRandomId, systemRandom, systemClock } from '../../base/core/system.ts';
 import {
   checkSignal,
   exponentialMs,
@@ -116,8 +116,8 @@ export class Link<Engine extends LinkedEngine> {
     this.#ownerName = owner;
     this.engine = engine;
     this.#outage = outageOf(engine);
-    this.clock = checkClock(options.clock);
-    this.random = checkFunction('random', random ?? systemRandom);
+    this.clock = options.clock ?? systemClock;
+    this.random = random ?? systemRandom;
     this.reporting = pickOptions(options, 'onError log');
     this.warnOnce = createWarnOnce(options);
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });

@@ -1,6 +1,5 @@
 /** The calls of a queue that run in the user's transaction. They are never retried, and never wait for a worker. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkFunction } from '../../base/core/options.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
@@ -30,7 +29,6 @@ export interface CompleteJobOptions<Result = unknown> extends CallOptions {
 
 /** Validates the option `query`. `isSupported` says whether the engine can do `action` in a transaction. */
 export function checkQuery({ engine }: JobsLink, query: DriverQuery, action: string, isSupported: boolean): void {
-  checkFunction('query', query);
   if (isSupported) return;
   const expected = `left out, since ${engine.name} cannot ${action} jobs in your transaction`;
   throw new InvalidOptionError('query', query, expected);

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { redirectWarnings } from '../../base/core/report.ts';
 import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.ts';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
@@ -26,7 +26,7 @@ export class Jobs implements AsyncDisposable {
   constructor(engine: JobEngine, options: JobsOptions = {}) {
     if (typeof (engine as Partial<JobEngine> | undefined)?.claim !== 'function')
       throw new InvalidOptionError('engine', engine, 'a JobEngine');
-    checkOptionKeys('Jobs', checkOptions('options', options), LINK_KEYS);
+    checkOptionKeys('Jobs', options, LINK_KEYS);
     this.engine = engine;
     this.#link = new JobsLink('Jobs', engine, options);
     this.#adder = new Adder(this.#link);

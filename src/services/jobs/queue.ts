@@ -1,6 +1,6 @@
 import type { UnlessMethods } from '../../base/codec/stored-json.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { checkHandler } from '../../base/core/callback-results.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
@@ -134,12 +134,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * `queue-full`; InvalidOptionError; OverloadedError if too many jobs in this process are waiting to be sent
    */
   async add(input: Input, options: WithIsoTime<JobOptions> & SendOptions = {}): Promise<AddedJob> {
-    checkOptionKeys(
-      'add',
-      checkOptions('options', options),
-      `${JOB_KEYS} signal query ifWaiting maxDelayMs`,
-      this.#link.reporting,
-    );
+    checkOptionKeys('add', options, `${JOB_KEYS} signal query ifWaiting maxDelayMs`, this.#link.reporting);
     const drafts = [createDraft(this.#link, this.#rules, input, options)];
     this.#checkIfWaiting(drafts, options);
     // No `await`: a suspended call would keep the input in memory beside its serialized copy.
@@ -158,14 +153,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     options: SendOptions = {},
   ): Promise<AddedJob[]> {
     const keys = 'signal query ifWaiting maxDelayMs';
-    checkOptionKeys('addMany', checkOptions('options', options), keys, this.#link.reporting);
+    checkOptionKeys('addMany', options, keys, this.#link.reporting);
     const drafts = checkList('jobs', jobs, 'objects with an input').map((job) => {
-      checkOptionKeys(
-        'addMany',
-        checkOptions('a job', job, 'an object with an input'),
-        `${JOB_KEYS} input`,
-        this.#link.reporting,
-      );
+      checkOptionKeys('addMany', job, `${JOB_KEYS} input`, this.#link.reporting);
       return createDraft(this.#link, this.#rules, job.input, job);
     });
     this.#checkIfWaiting(drafts, options);
@@ -190,12 +180,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError
    */
   child(input: Input, options: WithIsoTime<Omit<JobOptions, 'id'>> = {}): JobDraft {
-    checkOptionKeys(
-      'child',
-      checkOptions('options', options),
-      'key priority delayMs runAt children',
-      this.#link.reporting,
-    );
+    checkOptionKeys('child', options, 'key priority delayMs runAt children', this.#link.reporting);
     return createDraft(this.#link, this.#rules, input, options);
   }
 
@@ -224,8 +209,6 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * complete the job; `not-encodable` or `too-large`; InvalidOptionError; the errors of the database, unchanged
    */
   async complete(job: Pick<Job, 'id' | 'token'>, options: CompleteJobOptions<Result>): Promise<void> {
-    checkOptions('job', job, "the handler's argument");
-    checkOptions('options', options, 'an object with query');
     checkOptionKeys('complete', options, 'query result signal', this.#link.reporting);
     return completeInTransaction(this.#link, this.name, job, options);
   }
@@ -237,7 +220,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * the queue does not have the job
    */
   async result(id: string, options: CallOptions & { readonly timeoutMs?: number } = {}): Promise<Result> {
-    checkOptionKeys('result', checkOptions('options', options), 'timeoutMs signal', this.#link.reporting);
+    checkOptionKeys('result', options, 'timeoutMs signal', this.#link.reporting);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? Infinity, {
       min: 0,
       max: Infinity,
@@ -259,7 +242,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * the waiting jobs of a key come in the order in which they will run.
    */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<JobPage<JobInfo<Input, Result>>> {
-    checkOptionKeys('list', checkOptions('options', options), 'after limit key signal', this.#link.reporting);
+    checkOptionKeys('list', options, 'after limit key signal', this.#link.reporting);
     const { after = null, limit = 100, key, signal } = options;
     const listing = { link: this.#link, queue: this.name, state: checkState(state), signal };
     if (after !== null && typeof after !== 'string')
@@ -293,7 +276,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    */
   async whyWaiting(jobs: Iterable<JobInfo>, options?: CallOptions): Promise<(WaitReason | null)[]> {
     const list = checkList('jobs', jobs, 'jobs from get or list');
-    for (const job of list) checkState(checkOptions('a job', job, 'a job from get or list').state);
+    for (const job of list) checkState(job.state);
     return this.#call('whyWaiting', options, (_, signal) => readWaitReasons(this.#link, this.#rules, list, signal));
   }
 

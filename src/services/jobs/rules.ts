@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { checkSchema, type StandardSchema } from '../../base/core/standard-schema.ts';
 import { checkMaxStuck } from '../../base/waiting/runner.ts';
 import type { JobLimits, JobRate } from './engine.ts';
@@ -91,9 +91,9 @@ export const MAX_COUNT = 2 ** 31 - 1;
 /** Validates a queue's options and fills in the defaults. @throws InvalidOptionError */
 export function resolveQueueRules(name: string, options: QueueOptions): QueueRules {
   const keys = 'input maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs limits maxJobs keep';
-  checkOptionKeys('queue', checkOptions('options', options), keys);
+  checkOptionKeys('queue', options, keys);
   const { input, maxAttempts = 25, backoffMs = 1000, timeoutMs = 3_600_000, maxJobs = 1_000_000, keep = {} } = options;
-  checkOptionKeys('keep', checkOptions('keep', keep), 'done dead');
+  checkOptionKeys('keep', keep, 'done dead');
   return {
     name: checkName('the name of the queue', name),
     input: input === undefined ? undefined : checkSchema('input', input),
@@ -124,7 +124,7 @@ export function checkDuration(name: string, value: number, min: number): number 
 }
 
 function resolveRetention(name: string, options: Retention = {}, defaultAgeMs: number): Required<Retention> {
-  checkOptionKeys(name, checkOptions(name, options), 'maxAgeMs maxCount');
+  checkOptionKeys(name, options, 'maxAgeMs maxCount');
   const { maxAgeMs = defaultAgeMs, maxCount = Infinity } = options;
   return {
     maxAgeMs: checkDuration(`${name}.maxAgeMs`, maxAgeMs, 0),
@@ -133,7 +133,7 @@ function resolveRetention(name: string, options: Retention = {}, defaultAgeMs: n
 }
 
 function resolveLimits(options: JobLimits): JobLimits {
-  checkOptionKeys('limits', checkOptions('limits', options), 'concurrency rate keyConcurrency keyRate');
+  checkOptionKeys('limits', options, 'concurrency rate keyConcurrency keyRate');
   const { concurrency, rate, keyConcurrency, keyRate } = options;
   return {
     ...(concurrency !== undefined && { concurrency: checkCount('limits.concurrency', concurrency, 1) }),
@@ -144,7 +144,7 @@ function resolveLimits(options: JobLimits): JobLimits {
 }
 
 function resolveRate(name: string, options: JobRate): JobRate {
-  checkOptionKeys(name, checkOptions(name, options, 'an object with limit and windowMs'), 'limit windowMs');
+  checkOptionKeys(name, options, 'limit windowMs');
   const limit = checkNumber(`${name}.limit`, options.limit, { min: 1, max: 1_000_000 });
   return { limit, windowMs: checkNumber(`${name}.windowMs`, options.windowMs, { min: 1, max: 366 * DAY_MS }) };
 }

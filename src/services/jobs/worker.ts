@@ -1,6 +1,6 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { Histogram } from '../../base/core/histogram.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
 import {
   expectWork,
@@ -94,7 +94,7 @@ export class Worker implements AsyncDisposable {
   /** @internal */
   constructor(link: JobsLink, rules: QueueRules, handler: (job: Job) => unknown, options: WorkerOptions) {
     const keys = 'concurrency prefetch ttlMs drainMs onError log';
-    checkOptionKeys('work', checkOptions('options', options), keys, link.reporting);
+    checkOptionKeys('work', options, keys, link.reporting);
     const { concurrency = 1, prefetch = 0, ttlMs = 15_000, drainMs = 8000 } = options;
     const { clock, engine } = link;
     const { name: queue } = rules;

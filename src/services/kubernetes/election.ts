@@ -1,5 +1,4 @@
 import { ClosedError, QuorateError } from '../../base/core/errors.ts';
-import { checkFunction } from '../../base/core/options.ts';
 import type { Report } from '../../base/core/report.ts';
 import { after, sleep, holdProcessUntil, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
 import { throttleReports } from '../../io/client/errors.ts';
@@ -83,7 +82,6 @@ export class LeaseElection implements AsyncDisposable {
    * KubernetesError in the same cases as {@link campaign}
    */
   async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
-    checkFunction('work', work);
     const { settings } = this.#remote;
     const { signal: closing } = this.#closing;
     const callerSignal = signalOf('run', options, this.#remote.settings);

@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { retryAfterOf } from '../../base/core/reason.ts';
 import { reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.ts';
 import { systemRandom } from '../../base/core/system.ts';
@@ -96,7 +96,7 @@ export function checkLeaseOptions(
   if (typeof name !== 'string' || name.length > MAX_NAME_LENGTH || !NAME_PATTERN.test(name)) {
     throw new InvalidOptionError('name', name, 'up to 253 lowercase letters, digits, inner hyphens and dots');
   }
-  checkOptionKeys(call, checkOptions('options', options), KEYS);
+  checkOptionKeys(call, options, KEYS);
   const { owner = podName(), random = systemRandom, onError, log } = options;
   if (typeof owner !== 'string' || owner.length > MAX_NAME_LENGTH || !owner.isWellFormed()) {
     throw new InvalidOptionError('owner', owner, 'a string of up to 253 characters');
@@ -109,7 +109,7 @@ export function checkLeaseOptions(
     owner,
     ...checkTimes(options),
     clock,
-    random: checkFunction('random', random),
+    random,
     report,
     log,
   };

@@ -1,7 +1,7 @@
 import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { reporter } from '../../base/core/report.ts';
 import { checkSignal, sleep, unlessAborted, waitAtMost } from '../../base/waiting/index.ts';
 import { Lifetime } from '../../base/waiting/lifetime.ts';
@@ -88,7 +88,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   static async open<Result>(
     options: AsyncPrimaryBackupNodeOptions<Result, AnyStateMachine<Result>>,
   ): Promise<AsyncPrimaryBackupNode<Result>> {
-    checkOptionKeys('AsyncPrimaryBackupNode.open', checkOptions('options', options), KEYS);
+    checkOptionKeys('AsyncPrimaryBackupNode.open', options, KEYS);
     const nodeOptions = { ...options, acks: 0, forwardProposals: false };
     const settings = resolveNodeOptions(nodeOptions);
     const { stateMachine } = settings;
@@ -182,7 +182,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
    * @throws QuorateError with code `not-ready`, whose message says why the member is not ready, or `closed`
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
-    const { timeoutMs = READY_TIMEOUT_MS, signal } = checkOptions('options', options);
+    const { timeoutMs = READY_TIMEOUT_MS, signal } = options;
     const { clock, tuning } = this.#settings;
     const startedAt = clock.now();
     const isReady = async (node: PrimaryBackupNode<Result>, remainingMs: number): Promise<boolean> => {

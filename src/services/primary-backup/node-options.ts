@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { checkMethods } from '../../io/driver/check-methods.ts';
 import {
   FLOW_CONTROL_KEYS,
@@ -66,7 +66,6 @@ export function resolveNodeOptions<Result>(
   const node = resolveLeaderLogNodeOptions('primary-backup', options, resolveOptions);
   const { store, storeTimeoutMs = 2 * node.tuning.electionTimeoutMs } = options;
   checkMethods('store', store, ['get', 'put'], EXPECTED_STORE);
-  checkOptions('store.caps', store.caps, `that of ${EXPECTED_STORE}`);
   requireSafeStore(store);
   if (typeof options.key !== 'string' || options.key === '')
     throw new InvalidOptionError('key', options.key, "a key for the record in the store, such as 'orders/primary'");

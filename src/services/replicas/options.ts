@@ -1,15 +1,8 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import {
-  checkFunction,
-  checkList,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  checkRecord,
-} from '../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys, checkRecord } from '../../base/core/options.ts';
 import type { ReportOptions } from '../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../base/core/system.ts';
 import type { Database } from '../../io/sql/database.ts';
 import type { Session } from '../../replication/session-token/token.ts';
 import type { Balancer } from '../../traffic/balancer/balancer.ts';
@@ -141,7 +134,7 @@ export const checkMs = (name: string, value: number): number =>
 
 /** Validates the router's options and applies the defaults. @throws InvalidOptionError */
 export function resolveRouterSettings(options: ReplicaRouterOptions): RouterSettings {
-  checkOptionKeys('openReplicaRouter', checkOptions('options', options), KEYS);
+  checkOptionKeys('openReplicaRouter', options, KEYS);
   const { prefix = 'db', pollMs = 100, pollTimeoutMs = 2000, maxLagMs = 5000, waitMs = 20 } = options;
   const { maxFallbacks = 5, maxWaiting = 1000, timeoutMs = 5000, random = systemRandom } = options;
   const servers = checkDatabases('servers', options.servers);
@@ -153,7 +146,7 @@ export function resolveRouterSettings(options: ReplicaRouterOptions): RouterSett
     throw new InvalidOptionError('the dialect of servers', [...dialects].join(' and '), 'the same for all');
   const replicaOnly = checkList('replicaOnly', options.replicaOnly ?? [], 'names of servers');
   const balancer = options.balancer ?? new PowerOfTwoChoices([], { random });
-  checkFunction('balancer.pick', (Object(balancer) as { pick: () => unknown }).pick, 'a method of a Balancer');
+  (Object(balancer) as { pick: () => unknown }).pick;
   const namesByOption = { replicaOnly, monitors: [...monitors.keys()], balancer: balancer.nodes };
   for (const [option, names] of Object.entries(namesByOption)) {
     const unknown = names.find((name) => !servers.has(name));
@@ -163,7 +156,7 @@ export function resolveRouterSettings(options: ReplicaRouterOptions): RouterSett
   if (typeof prefix !== 'string' || !/^[\w-]{1,32}$/.test(prefix))
     throw new InvalidOptionError('prefix', prefix, '1 to 32 letters, digits, _ or -');
   return {
-    ...{ servers, monitors, replicaOnly, prefix, balancer, clock: checkClock(options.clock), log: options.log },
+    ...{ servers, monitors, replicaOnly, prefix, balancer, clock: options.clock ?? systemClock, log: options.log },
     pollMs: checkNumber('pollMs', pollMs, { min: 1, integer: false }),
     pollTimeoutMs: checkNumber('pollTimeoutMs', pollTimeoutMs, { min: 1, integer: false }),
     maxLagMs: checkMs('maxLagMs', maxLagMs),

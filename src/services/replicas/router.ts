@@ -1,5 +1,5 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { afterUserCode } from '../../base/core/outcome.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import { toCommitError } from '../../io/sql/database.ts';
@@ -368,8 +368,7 @@ function isRetryable({ kind }: Route, error: unknown): boolean {
 }
 
 function checkCall(work: (...values: never[]) => unknown, options: ReadRouteOptions): void {
-  checkFunction('work', work);
-  const { session, maxAgeMs, timeoutMs, signal } = checkOptions('options', options);
+  const { session, maxAgeMs, timeoutMs, signal } = options;
   if (session !== undefined) checkSession(session);
   if (maxAgeMs !== undefined) checkMs('maxAgeMs', maxAgeMs);
   if (timeoutMs !== undefined) checkMs('timeoutMs', timeoutMs);

@@ -1,6 +1,6 @@
 import { meaningOf } from '../../base/core/error-meaning.ts';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
-import { checkLiveList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkLiveList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { backOffMs, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
@@ -66,9 +66,9 @@ export class ShardClient implements AsyncDisposable {
   /** @internal */
   constructor(shards: Shards, options: ShardClientOptions) {
     checkShards(shards);
-    const { transport, timeoutMs = 30_000 } = checkOptions('options', options, 'an object with transport');
+    const { transport, timeoutMs = 30_000 } = options;
     checkOptionKeys('shardClient', options, 'transport middleware timeoutMs');
-    this.#id = checkOptions('transport', transport, 'a transport, such as one from openTcpTransport').id;
+    this.#id = transport.id;
     if (shards.owns && shards.id !== transport.id)
       throw new InvalidOptionError('id of the shards', shards.id, `the id of the transport, ${transport.id}`);
     this.#settings = {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
 import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
-import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { checkHandler } from '../../base/core/callback-results.ts';
 import { markCallResult } from '../../base/core/outcome.ts';
 import type { ReportOptions } from '../../base/core/report.ts';
@@ -140,8 +140,8 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
   if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
   const keys = 'name count run owns id address ttlMs drainMs joinDelayMs unsafe signal onError log';
-  checkOptionKeys('openShards', checkOptions('options', options, 'an object with name and count'), keys);
-  const owns = checkBoolean('owns', options.owns ?? true);
+  checkOptionKeys('openShards', options, keys);
+  const owns = options.owns ?? true;
   if (owns) requireFencing(store, options.unsafe === true);
   const { name, run = () => {}, drainMs = 8000, id = randomLabel(store), address } = options;
   const { clock } = store;
@@ -237,7 +237,7 @@ export class Shards implements AsyncDisposable {
    * calls are already waiting; ClosedError; InvalidOptionError
    */
   async ownerOf(key: string, options: OwnerOptions = {}): Promise<ShardOwner> {
-    checkOptionKeys('ownerOf', checkOptions('options', options), 'signal timeoutMs', this.#settings.logging);
+    checkOptionKeys('ownerOf', options, 'signal timeoutMs', this.#settings.logging);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 30_000, { min: 0, max: Infinity, integer: false });
     const [shard, signal] = [this.shardOf(key), checkSignal(options.signal)];
     const owner = await this.waiters.until(() => this.currentOwner(shard), { timeoutMs, signal });
@@ -254,7 +254,6 @@ export class Shards implements AsyncDisposable {
    * InvalidOptionError
    */
   async runOwned<Result>(key: string, work: (shard: OwnedShard) => Result | PromiseLike<Result>): Promise<Result> {
-    checkFunction('work', work);
     const shard = this.shardOf(key);
     const ownership = this.#openOwnership(shard);
     if (ownership !== undefined) return ownership.call(work);

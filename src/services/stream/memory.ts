@@ -1,8 +1,8 @@
 import { countWhile } from '../../base/collections/search.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { ClosedError } from '../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../base/core/options.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
+import { systemClock } from '../../base/core/system.ts';
 import { memoryStore } from '../coordination/memory-engine.ts';
 import type { CoordinationStore } from '../coordination/store.ts';
 import { LINK_KEYS } from '../engine-client/link.ts';
@@ -20,9 +20,9 @@ import { Streams, type StreamsOptions } from './streams.ts';
  * @throws InvalidOptionError
  */
 export function memoryStreams(options: StreamsOptions = {}): Streams {
-  checkOptionKeys('memoryStreams', checkOptions('options', options), LINK_KEYS);
+  checkOptionKeys('memoryStreams', options, LINK_KEYS);
   const store = memoryStore(pickOptions(options, 'clock random onError log'));
-  return new Streams(new MemoryStreamEngine(checkClock(options.clock), store), pickOptions(options, LINK_KEYS));
+  return new Streams(new MemoryStreamEngine(options.clock ?? systemClock, store), pickOptions(options, LINK_KEYS));
 }
 
 /** One partition, stored as a plain array. */

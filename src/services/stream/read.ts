@@ -1,4 +1,4 @@
-import { checkBoolean, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import type { LogOptions } from '../../base/core/report.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
@@ -31,14 +31,8 @@ export interface ReadOptions extends CallOptions {
 
 /** Validates the options of `read` and `readBatches`. @throws InvalidOptionError */
 export function checkReadOptions(call: string, options: ReadOptions, logging?: LogOptions): ReadOptions {
-  const { from, follow } = checkOptionKeys(
-    call,
-    checkOptions('options', options),
-    'from partition follow signal',
-    logging,
-  );
+  const { from, follow } = checkOptionKeys(call, options, 'from partition follow signal', logging);
   if (from !== undefined) checkFrom('from', from);
-  if (follow !== undefined) checkBoolean('follow', follow);
   return options;
 }
 
@@ -146,7 +140,7 @@ async function* iteratePages<Page>(
  * transaction.
  */
 export function queryOf({ link }: Log, { query }: InTransaction): DriverQuery | undefined {
-  return query !== undefined && link.engine.caps.transactions ? checkFunction('query', query) : undefined;
+  return query !== undefined && link.engine.caps.transactions ? query : undefined;
 }
 
 /** The records of a key in a versioned stream, in batches that are not empty. */

@@ -1,7 +1,7 @@
 import { parseStored, validateStored } from '../../base/codec/stored-json.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.ts';
+import { checkOptionKeys, checkRecord } from '../../base/core/options.ts';
 import type { WarnOnce } from '../../base/core/report.ts';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.ts';
 import { JSON_TOKENS } from '../../traffic/rpc/json.ts';
@@ -148,7 +148,7 @@ export function toNewRecord(
   format = JSON_FORMAT,
   warnOnce?: WarnOnce,
 ): NewRecord {
-  checkOptionKeys('a record', checkOptions('record', draft, 'an object with data'), 'data key id headers', warnOnce);
+  checkOptionKeys('a record', draft, 'data key id headers', warnOnce);
   if (draft.data === undefined) throw new InvalidOptionError('data', undefined, 'given, as in append({ key, data })');
   const record = format.encode(draft, draft.id === undefined ? newId() : checkLabel('id', draft.id));
   const isSmall = 4 * record.data.length < MAX_RECORD_BYTES;

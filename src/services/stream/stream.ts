@@ -1,6 +1,6 @@
 import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { checkHandler } from '../../base/core/callback-results.ts';
 import { asOneCall } from '../../base/core/outcome.ts';
 import type { StandardSchema } from '../../base/core/standard-schema.ts';
@@ -160,8 +160,7 @@ export class Stream<Input = unknown, Data = Input> {
     mayBePassed: boolean,
   ): Promise<AppendResult<Position | null>> {
     const { appender, schema, format, dropsLateDuplicates } = this.#parts;
-    if (options !== undefined)
-      checkOptionKeys('append', checkOptions('options', options), 'expected query signal', this.#log.link.reporting);
+    if (options !== undefined) checkOptionKeys('append', options, 'expected query signal', this.#log.link.reporting);
     const signal = checkSignal(options?.signal);
     const drafts = (Array.isArray(input) ? input : [input]) as readonly RecordDraft[];
     const records = drafts.map((draft) =>
@@ -178,7 +177,7 @@ export class Stream<Input = unknown, Data = Input> {
       for (const [index, { id }] of drafts.entries())
         if (id !== undefined)
           Object.assign(records[index]!, { [USER_ID_MARKER]: dropsLateDuplicates ? id : undefined });
-    const query = options !== undefined && 'query' in options ? checkFunction('query', options.query) : undefined;
+    const query = options !== undefined && 'query' in options ? options.query : undefined;
     const validation =
       schema && Promise.all(records.map((record) => parseData(schema, format.decode(record).data, 'a record')));
     validation?.catch(() => null); // the append rejects with this error, unless it fails earlier
@@ -216,7 +215,7 @@ export class Stream<Input = unknown, Data = Input> {
   readKey(key: string, options: ReadKeyOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
     const { afterVersion = 0 } = checkOptionKeys(
       'readKey',
-      checkOptions('options', options),
+      options,
       'afterVersion query signal',
       this.#log.link.reporting,
     );

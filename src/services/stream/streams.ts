@@ -1,6 +1,6 @@
 import { evictOldest } from '../../base/collections/evict.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import {
   checkSchema,
   type SchemaInput,
@@ -88,7 +88,7 @@ export class Streams implements AsyncDisposable {
   constructor(engine: StreamEngine, options: StreamsOptions = {}) {
     if (typeof (engine as Partial<StreamEngine> | undefined)?.append !== 'function')
       throw new InvalidOptionError('engine', engine, 'a StreamEngine');
-    checkOptionKeys('Streams', checkOptions('options', options), LINK_KEYS);
+    checkOptionKeys('Streams', options, LINK_KEYS);
     this.engine = engine;
     this.#link = new Link('Streams', engine, options);
   }
@@ -115,7 +115,7 @@ export class Streams implements AsyncDisposable {
   stream(name: string, options: StreamOptions = {}): Stream {
     checkOptionKeys(
       'stream',
-      checkOptions('options', options),
+      options,
       'partitions versioned maxBytes maxAgeMs schema format dropLateDuplicates',
       this.#link.reporting,
     );
@@ -126,7 +126,7 @@ export class Streams implements AsyncDisposable {
       appender,
       schema,
       format,
-      dropsLateDuplicates: checkBoolean('dropLateDuplicates', options.dropLateDuplicates ?? true),
+      dropsLateDuplicates: options.dropLateDuplicates ?? true,
       deadLetterAppender: (group) => this.#getAppender(deadLetterStreamName(name, group), {}, true),
     });
   }
@@ -196,7 +196,7 @@ function checkSettings(
     ...(partitions !== undefined && {
       partitions: checkNumber('partitions', partitions, { min: 1, max: MAX_PARTITIONS }),
     }),
-    ...(versioned !== undefined && { versioned: checkBoolean('versioned', versioned) }),
+    ...(versioned !== undefined && { versioned }),
     ...(maxBytes !== undefined && { maxBytes: limit('maxBytes', maxBytes) }),
     ...(maxAgeMs !== undefined && { maxAgeMs: limit('maxAgeMs', maxAgeMs) }),
   };

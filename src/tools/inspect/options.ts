@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import type { ReportOptions } from '../../base/core/report.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { systemClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { AllowedHosts } from '../../traffic/http/allowed-hosts.ts';
 import { Tokens, type Token } from '../../traffic/http/tokens.ts';
@@ -97,7 +97,7 @@ export function checkInspectOptions(options: InspectOptions): InspectSettings {
     metrics = null,
     onCommand = () => {},
     transport = null,
-  } = checkOptionKeys('inspect', checkOptions('options', options), INSPECT_KEYS);
+  } = checkOptionKeys('inspect', options, INSPECT_KEYS);
   if (typeof path !== 'string' || !/^(\/[^/?#]+)*$/.test(path)) {
     throw new InvalidOptionError('path', path, "a path without a slash at its end, such as '/cluster'");
   }
@@ -120,8 +120,8 @@ export function checkInspectOptions(options: InspectOptions): InspectSettings {
     hosts: new AllowedHosts(hosts),
     path,
     metrics,
-    onCommand: checkFunction('onCommand', onCommand),
+    onCommand,
     transport,
-    clock: checkClock(options.clock),
+    clock: options.clock ?? systemClock,
   };
 }

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkRecord } from '../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
 import { shareSeries } from './fair-share.ts';
 import { readFamily, type Labels, type MetricFamily } from './family.ts';
@@ -91,7 +91,7 @@ export class Metrics {
 
   /** @throws InvalidOptionError */
   constructor(options: MetricsOptions = {}) {
-    const { labels = {}, maxSeries = 10_000 } = checkOptions('options', options);
+    const { labels = {}, maxSeries = 10_000 } = options;
     checkOptionKeys('Metrics', options, 'labels maxSeries onError log');
     checkRecord('labels', labels, 'an object with a string for each name');
     checkLabels(Object.keys(labels));

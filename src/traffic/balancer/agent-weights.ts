@@ -4,7 +4,6 @@
  */
 import { evictOldest } from '../../base/collections/evict.ts';
 import { MalformedError } from '../../base/core/errors.ts';
-import { checkBoolean } from '../../base/core/options.ts';
 import type { Balancer, NodeState } from './balancer.ts';
 import { checkBalancer, checkNode } from './checks.ts';
 import { AGENT_DOWN, AGENT_STOPPED, type Reasons } from './reasons.ts';
@@ -174,8 +173,7 @@ export class AgentWeights {
    */
   setAvailable(node: string, available: boolean): void {
     const server = this.#servers.get(node);
-    if (server !== undefined)
-      this.#applySettings(node, server, { ...server, available: checkBoolean('available', available) });
+    if (server !== undefined) this.#applySettings(node, server, { ...server, available });
   }
 
   /**

@@ -1,4 +1,4 @@
-import { checkList, checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkList, checkNumber } from '../../base/core/options.ts';
 import { hashKey32 } from '../../base/hashing/key.ts';
 
 /** Options of {@link deterministicAperture}. */
@@ -32,7 +32,7 @@ export function deterministicAperture(
   nodes: Iterable<string>,
   options: ApertureOptions,
 ): [node: string, weight: number][] {
-  const { client, clients, minNodes = 12 } = checkOptions('options', options, 'an object with client and clients');
+  const { client, clients, minNodes = 12 } = options;
   checkNumber('clients', clients, { min: 1 });
   checkNumber('client', client, { min: 0, max: clients - 1 });
   checkNumber('minNodes', minNodes, { min: 1 });

@@ -1,11 +1,11 @@
 import { InvalidOptionError, OverloadedError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import type { ConsistentHash, WeightedNode } from '../../base/hashing/consistent-hash.ts';
 import type { Key, KeyLike } from '../../base/hashing/key.ts';
 import { HashRing } from '../../base/hashing/ring.ts';
 import { canPick } from './candidates.ts';
 import { NoNodeError, observeLease, type Balancer, type Lease, type NodesLike, type PickView } from './balancer.ts';
-import { checkEmpty, checkFunction, checkNode, checkNodes } from './checks.ts';
+import { checkEmpty, checkNode, checkNodes } from './checks.ts';
 import { serverFullError } from './layers/wait-keys.ts';
 import { UncountedMembers, type UncountedMember } from './members.ts';
 import { pickWithView } from './pick-view.ts';
@@ -91,10 +91,9 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike, options: ConsistentHashingOptions<Context>) {
     super();
-    checkOptions('options', options, 'an object with a key');
     const { key, hash = (list) => new HashRing(list), maxInFlight, epsilon } = options;
     const { fallback = new RoundRobin() } = options;
-    this.#key = checkFunction('key', key, 'a function that returns the key of a request');
+    this.#key = key;
     this.#maxInFlight = maxInFlight === undefined ? Infinity : checkNumber('maxInFlight', maxInFlight, { min: 1 });
     this.#epsilon =
       epsilon === undefined ? epsilon : checkNumber('epsilon', epsilon, { min: 0, max: 1000, integer: false });
@@ -103,7 +102,7 @@ export class ConsistentHashing<Context> extends UncountedMembers<Context> {
     const list = checkNodes(nodes);
     this.#drainingWeight = medianWeight(list.map(([, weight]) => weight));
     // Pass all nodes at once, since placement in some algorithms depends on insertion order.
-    this.#hash = checkFunction('hash', hash)(list.map(([node, weight]) => [node, weight || this.#drainingWeight]));
+    this.#hash = hash(list.map(([node, weight]) => [node, weight || this.#drainingWeight]));
     const allowed = 'a ConsistentHash with the given nodes, such as new HashRing(nodes)';
     const isHash = typeof (this.#hash as Partial<ConsistentHash> | undefined)?.add === 'function';
     if (isHash) for (const [node, weight] of list) this.add(node, weight);

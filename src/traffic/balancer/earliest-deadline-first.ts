@@ -1,7 +1,6 @@
-import { checkOptions } from '../../base/core/options.ts';
 import { pickByCredit } from './candidates.ts';
 import type { Lease, NodesLike, PickView } from './balancer.ts';
-import { checkFunction, drawRandom } from './checks.ts';
+import { drawRandom } from './checks.ts';
 import { UncountedMembers, type UncountedMember } from './members.ts';
 
 /** Options of {@link EarliestDeadlineFirst}. */
@@ -57,8 +56,8 @@ export class EarliestDeadlineFirst extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: EarliestDeadlineFirstOptions = {}) {
     super();
-    const { random = () => 0 } = checkOptions('options', options);
-    this.#startFraction = drawRandom(checkFunction('random', random));
+    const { random = () => 0 } = options;
+    this.#startFraction = drawRandom(random);
     this.addAll(nodes);
   }
 

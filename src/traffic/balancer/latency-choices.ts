@@ -2,12 +2,11 @@
  * Balancing by latency. Old measurements must decay over time. Instead of shrinking all old costs, each new cost is
  * multiplied by a "growth factor" that rises exponentially with time.
  */
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { systemNow, systemRandom } from '../../base/core/system.ts';
 import { readTime } from '../detector/times.ts';
 import { readResult, type Lease, type RequestResult } from './balancer.ts';
 import { MIN_RELATIVE_WEIGHT } from './candidates.ts';
-import { checkFunction } from './checks.ts';
 import { CountedMember } from './members.ts';
 import { TwoChoices } from './power-of-two-choices.ts';
 
@@ -127,10 +126,9 @@ export abstract class LatencyChoices<M extends LatencyMember> extends TwoChoices
   #epoch = 0;
 
   constructor(options: LatencyOptions) {
-    checkOptions('options', options);
     const { random = systemRandom, now = systemNow, decayMs = 10_000, failureLatencyMs = 10_000 } = options;
     super(random);
-    this.now = checkFunction('now', now);
+    this.now = now;
     this.#decayMs = checkNumber('decayMs', decayMs, { min: 1, integer: false });
     this.#failureLatencyMs = checkNumber('failureLatencyMs', failureLatencyMs, { min: 0, integer: false });
   }

@@ -1,8 +1,7 @@
-import { checkOptions } from '../../base/core/options.ts';
 import { systemRandom } from '../../base/core/system.ts';
 import { canPick, isBusier, pickByCredit, runningSums, searchSums } from './candidates.ts';
 import type { Lease, NodesLike, PickView } from './balancer.ts';
-import { checkFunction, drawRandom } from './checks.ts';
+import { drawRandom } from './checks.ts';
 import { hasEqualWeights, Members, indexAfter, IndexedMember } from './members.ts';
 
 /** Options of {@link LeastOutstanding}. */
@@ -45,7 +44,7 @@ export class LeastOutstanding extends Members<IndexedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: LeastOutstandingOptions = {}) {
     super();
-    this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
+    this.#random = options.random ?? systemRandom;
     this.addAll(nodes);
   }
 

@@ -2,7 +2,6 @@
  * The base classes of all balancing strategies: `Member` is the record of one server, and `Members` manages the set of
  * servers.
  */
-import { checkBoolean } from '../../base/core/options.ts';
 import { NoNodeError, type Balancer, type Lease, type NodesLike, type NodeState, type PickView } from './balancer.ts';
 import { canPick } from './candidates.ts';
 import { checkNode, checkNodes } from './checks.ts';
@@ -158,7 +157,6 @@ export abstract class Members<M extends Member, Context = void> implements Balan
   }
 
   setAvailable(node: string, available: boolean, reasons?: number): void {
-    checkBoolean('available', available);
     const member = this.#members.get(node);
     if (!member) return;
     reasons = nextReasons(member.reasons, available, reasons);

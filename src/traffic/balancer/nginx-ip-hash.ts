@@ -1,10 +1,8 @@
 /** A port of nginx's `ip_hash`. The constants are those of nginx, so that both map a client to the same server. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptions } from '../../base/core/options.ts';
 import { checkSync } from '../../base/core/callback-results.ts';
 import { canPick } from './candidates.ts';
 import type { Lease, NodesLike, PickView } from './balancer.ts';
-import { checkFunction } from './checks.ts';
 import { ipBytes } from './keys/client-address.ts';
 import { serverFullError } from './layers/wait-keys.ts';
 import { Members, UncountedMember } from './members.ts';
@@ -60,7 +58,7 @@ export class NginxIpHash<Context> extends Members<Peer, Context> {
   /** @throws InvalidOptionError for an invalid option or server, including a weight that is not a whole number */
   constructor(nodes: NodesLike, options: NginxIpHashOptions<Context>) {
     super();
-    this.#address = checkFunction('address', checkOptions('options', options, 'an object with an address').address);
+    this.#address = options.address;
     this.addAll(nodes);
   }
 

@@ -1,8 +1,7 @@
-import { checkOptions } from '../../base/core/options.ts';
 import { systemRandom } from '../../base/core/system.ts';
 import { canPick, isBusier, runningSums, searchSums } from './candidates.ts';
 import type { Lease, NodesLike, PickView } from './balancer.ts';
-import { checkFunction, drawRandom } from './checks.ts';
+import { drawRandom } from './checks.ts';
 import { CountedMember, hasEqualWeights, Members } from './members.ts';
 
 /** The base class of strategies that draw two servers at random, by weight, and pick the better one. */
@@ -13,7 +12,7 @@ export abstract class TwoChoices<M extends CountedMember> extends Members<M> {
 
   constructor(random: () => number) {
     super();
-    this.#random = checkFunction('random', random);
+    this.#random = random;
   }
 
   /** {@inheritDoc Balancer.pick} */
@@ -96,7 +95,7 @@ export interface PowerOfTwoChoicesOptions {
 export class PowerOfTwoChoices extends TwoChoices<CountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: PowerOfTwoChoicesOptions = {}) {
-    super(checkOptions('options', options).random ?? systemRandom);
+    super(options.random ?? systemRandom);
     this.addAll(nodes);
   }
 

@@ -1,8 +1,7 @@
-import { checkOptions } from '../../base/core/options.ts';
 import { systemRandom } from '../../base/core/system.ts';
 import { canPick, runningSums, searchSums } from './candidates.ts';
 import type { Lease, NodesLike, PickView } from './balancer.ts';
-import { checkFunction, drawRandom } from './checks.ts';
+import { drawRandom } from './checks.ts';
 import { hasEqualWeights, UncountedMembers, type UncountedMember } from './members.ts';
 
 /** Options of {@link Random}. */
@@ -33,7 +32,7 @@ export class Random extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: RandomOptions = {}) {
     super();
-    this.#random = checkFunction('random', checkOptions('options', options).random ?? systemRandom);
+    this.#random = options.random ?? systemRandom;
     this.addAll(nodes);
   }
 

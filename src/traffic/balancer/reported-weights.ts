@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { readTime } from '../detector/times.ts';
 import type { Balancer, NodeState } from './balancer.ts';
 import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.ts';
@@ -75,7 +75,6 @@ export class ReportedWeights {
     balancer: Pick<Balancer, 'nodes' | 'add' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>,
     options: ReportedWeightsOptions = {},
   ) {
-    checkOptions('options', options);
     const { blackoutMs = 10_000, expirationMs = 180_000, errorPenalty = 1 } = options;
     this.#balancer = checkBalancer('balancer', balancer);
     this.#blackoutMs = checkNumber('blackoutMs', blackoutMs, { min: 0, integer: false });

@@ -1,7 +1,6 @@
-import { checkOptions } from '../../base/core/options.ts';
 import { pickByCredit, canPick } from './candidates.ts';
 import { NoNodeError, type Lease, type NodesLike, type PickView } from './balancer.ts';
-import { checkFunction, drawRandom } from './checks.ts';
+import { drawRandom } from './checks.ts';
 import { hasEqualWeights, indexAfter, UncountedMembers, type Member } from './members.ts';
 
 /** Options of {@link RoundRobin}. */
@@ -35,8 +34,8 @@ export class RoundRobin extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: RoundRobinOptions = {}) {
     super();
-    const { random } = checkOptions('options', options);
-    this.#random = random && checkFunction('random', random);
+    const { random } = options;
+    this.#random = random && random;
     this.addAll(nodes);
   }
 

@@ -1,9 +1,8 @@
 import { greatestCommonDivisor } from '../../base/core/arithmetic.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptions } from '../../base/core/options.ts';
 import { pickByCredit } from './candidates.ts';
 import type { Lease, NodesLike, PickView } from './balancer.ts';
-import { checkFunction, checkNode, drawRandom } from './checks.ts';
+import { checkNode, drawRandom } from './checks.ts';
 import { Members, UncountedMember } from './members.ts';
 
 const MAX_NODES = 4096;
@@ -50,8 +49,8 @@ export class StaticRoundRobin extends Members<UncountedMember> {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: StaticRoundRobinOptions = {}) {
     super();
-    const { random = () => 0 } = checkOptions('options', options);
-    this.#next = drawRandom(checkFunction('random', random));
+    const { random = () => 0 } = options;
+    this.#next = drawRandom(random);
     this.addAll(nodes);
   }
 

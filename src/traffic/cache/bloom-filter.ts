@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { hashText } from './hash-key.ts';
 
 /** The maximum filter size: 512 MiB. */
@@ -42,7 +42,7 @@ export class BloomFilter {
 
   /** @throws InvalidOptionError */
   constructor(options: BloomFilterOptions) {
-    const { expectedKeys, falsePositiveRate = 0.01 } = checkOptions('options', options);
+    const { expectedKeys, falsePositiveRate = 0.01 } = options;
     checkOptionKeys('BloomFilter', options, 'expectedKeys falsePositiveRate');
     const keys = checkNumber('expectedKeys', expectedKeys, { min: 1 });
     const rate = checkNumber('falsePositiveRate', falsePositiveRate, { min: 1e-9, max: 0.5, integer: false });

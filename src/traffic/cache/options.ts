@@ -1,8 +1,8 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import type { LogOptions } from '../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../base/core/system.ts';
 import type { EvictionPolicy, EvictionPolicyClass } from './entry.ts';
 import { GuardedSieve } from './guarded-sieve.ts';
 
@@ -215,12 +215,9 @@ export type CacheSettings<K, V> = Required<
 
 /** Validates the cache options, and applies the defaults. @throws InvalidOptionError */
 export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): CacheSettings<Key, Value> {
-  const { maxBytes, sizeOf, ttlMs = Infinity, policy: Policy } = checkOptions('options', options);
+  const { maxBytes, sizeOf, ttlMs = Infinity, policy: Policy } = options;
   checkOptionKeys('Cache', options, `${CACHE_KEYS} onEvict`);
   const { random = systemRandom, loadTimeoutMs = 30_000, maxLoads = Infinity } = options;
-  for (const name of ['sizeOf', 'load', 'mayExist', 'onError', 'onEvict', 'policy', 'random'] as const) {
-    if (options[name] !== undefined) checkFunction(name, options[name] as () => unknown);
-  }
   const allowed = 'a function that returns the bytes of a value, since maxBytes is set';
   if (maxBytes !== undefined && sizeOf === undefined) throw new InvalidOptionError('sizeOf', sizeOf, allowed);
   const { maxEntries = maxBytes === undefined ? 10_000 : MAX_ENTRIES } = options;
@@ -241,7 +238,7 @@ export function resolveOptions<Key, Value>(options: CacheOptions<Key, Value>): C
     earlyRefresh: duration('earlyRefresh'),
     loadTimeoutMs: checkNumber('loadTimeoutMs', loadTimeoutMs, { min: 1, integer: false }),
     maxLoads: maxLoads === Infinity ? maxLoads : checkNumber('maxLoads', maxLoads, { min: 1 }),
-    clock: checkClock(options.clock),
+    clock: options.clock ?? systemClock,
     createPolicy: () => (Policy === undefined ? new GuardedSieve(limits) : new Policy(random)),
     random,
   };

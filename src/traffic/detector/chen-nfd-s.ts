@@ -1,4 +1,4 @@
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { Detector, HIGHEST_SEQUENCE, LAST_ARRIVAL, linearSuspicion, WAIT_START } from './detector.ts';
 import { checkDuration } from './durations.ts';
 
@@ -39,7 +39,6 @@ export class ChenNfdS extends Detector {
   /** @throws InvalidOptionError */
   constructor(options: ChenNfdSOptions) {
     super(0);
-    checkOptions('options', options, 'an object with firstSentAt');
     const { firstSentAt, intervalMs = 1000, shiftMs = 1500 } = options;
     this.firstSentAt = checkNumber('firstSentAt', firstSentAt, { min: -Number.MAX_SAFE_INTEGER, integer: false });
     this.intervalMs = checkDuration('intervalMs', intervalMs);

@@ -5,7 +5,6 @@
  */
 import { exponentialMs } from '../../base/waiting/index.ts';
 import { QuorateError } from '../../base/core/errors.ts';
-import { checkOptions } from '../../base/core/options.ts';
 import { checkDuration } from './durations.ts';
 import {
   allMissingProbability,
@@ -95,7 +94,7 @@ export interface NfdEConfiguration {
  * @throws InvalidOptionError; UnattainableQualityError if the requirements cannot be met
  */
 export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration {
-  const { detectionTimeMs, loss, delay } = checkOptions('requirements', requirements, 'an object of requirements');
+  const { detectionTimeMs, loss, delay } = requirements;
   const intervalMs = chooseInterval(requirements, {
     link: resolveLink(requirements),
     requirement: 'detectionTimeMs',
@@ -119,7 +118,6 @@ export function configureNfdS(requirements: NfdSRequirements): NfdSConfiguration
  * @throws InvalidOptionError; UnattainableQualityError if the requirements cannot be met
  */
 export function configureNfdE(requirements: NfdERequirements): NfdEConfiguration {
-  checkOptions('requirements', requirements, 'an object of requirements');
   const { detectionBeyondDelayMs, loss, delay } = requirements;
   const intervalMs = chooseInterval(requirements, {
     link: unsynchronisedLink(requirements),

@@ -4,7 +4,7 @@
  */
 import { countWhile } from '../../base/collections/search.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkList, checkNumber } from '../../base/core/options.ts';
 
 /** The distribution of the delays of delivered messages: D in Chen, Toueg & Aguilera 2002. */
 export interface DelayDistribution {
@@ -110,7 +110,6 @@ export interface LinkModel {
  */
 export function resolveLink({ loss, delay }: LinkBehaviour): LinkModel {
   checkNumber('loss', loss, { min: 0, max: 1, integer: false });
-  checkOptions('delay', delay, 'a distribution, or { meanMs, varianceMs2 }');
   return 'exceeds' in delay
     ? { loss, delay, isWorstCase: false }
     : { loss, delay: worstDelay(delay), isWorstCase: true };
@@ -123,7 +122,7 @@ export function resolveLink({ loss, delay }: LinkBehaviour): LinkModel {
  * @throws InvalidOptionError
  */
 export function unsynchronisedLink({ loss, delay }: UnsynchronisedLink): LinkModel {
-  const { varianceMs2 } = checkOptions('delay', delay, 'an object with varianceMs2');
+  const { varianceMs2 } = delay;
   return resolveLink({ loss, delay: { meanMs: 0, varianceMs2 } });
 }
 

@@ -2,7 +2,7 @@
  * Predicts how often and for how long the NFD-S and NFD-E failure detectors wrongly suspect a live process, with the
  * formulas of Chen, Toueg & Aguilera (2002). The paper calls such a false positive a "mistake".
  */
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { checkDuration } from './durations.ts';
 import {
   allMissingProbability,
@@ -104,7 +104,7 @@ const ALWAYS_MISTAKEN: MistakeQuality = {
  * @throws InvalidOptionError
  */
 export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
-  const { intervalMs, shiftMs } = checkOptions('options', options, 'an object of options');
+  const { intervalMs, shiftMs } = options;
   checkShift('shiftMs', shiftMs, intervalMs);
   const quality = mistakeQuality(resolveLink(options), intervalMs, shiftMs);
   return { detectionTimeMs: shiftMs + intervalMs, ...quality };
@@ -120,7 +120,7 @@ export function qualityOfNfdS(options: NfdSQualityOptions): NfdSQuality {
  * @throws InvalidOptionError
  */
 export function qualityOfNfdE(options: NfdEQualityOptions): NfdEQuality {
-  const { intervalMs, marginMs } = checkOptions('options', options, 'an object of options');
+  const { intervalMs, marginMs } = options;
   checkShift('marginMs', marginMs, intervalMs);
   const quality = mistakeQuality(unsynchronisedLink(options), intervalMs, marginMs);
   return { detectionBeyondDelayMs: marginMs + intervalMs, ...quality };

@@ -11,10 +11,10 @@ import {
   TimeoutError,
 } from '../../base/core/errors.ts';
 import { Listeners } from '../../base/core/listeners.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { isResourceExhausted } from '../../base/core/reason.ts';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
-import { systemRandom, checkClock } from '../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { markAsBackground, holdRequest } from '../../base/waiting/index.ts';
 import { failureFromResult } from './check-results.ts';
 import { onFairTimeout } from './fair-timeout.ts';
@@ -171,9 +171,7 @@ function resolveSettings(options: Partial<HealthChecksOptions>): Settings {
 /** Combines the options `check` and `isHealthy`. @throws InvalidOptionError */
 function combineChecks({ check, isHealthy }: Partial<HealthChecksOptions>): HealthCheck {
   const allowed = 'a function such as httpCheck() of quorate/health/node, unless you pass isHealthy';
-  if (isHealthy === undefined) return checkFunction('check', check!, allowed);
-  checkFunction('isHealthy', isHealthy);
-  if (check !== undefined) checkFunction('check', check, allowed);
+  if (isHealthy === undefined) return check!;
   return async (node, options) => {
     if (!(await isHealthy(node, options))) throw new QuorateError('health-check-failed', 'isHealthy returned false');
     return check?.(node, options);
@@ -237,13 +235,12 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: HealthChecksOptions | IsHealthyOptions) {
-    checkOptions('options', options, 'an object with a check');
     checkOptionKeys('HealthChecks', options, HEALTH_CHECKS_KEYS);
     this.#check = combineChecks(options);
     this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
     this.#settings = resolveSettings(options);
     this.#random = options.random ?? systemRandom;
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
   }
 
   /** All servers, in the order in which they were added. O(servers). */

@@ -2,14 +2,7 @@
  * Passive health checking, as in Envoy: watches the results of real requests, and temporarily ejects servers that fail
  * much more often than the others.
  */
-import {
-  checkBoolean,
-  checkFunction,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  defaultUpTo,
-} from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../base/core/options.ts';
 import { isError } from '../../base/core/reason.ts';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
 import { systemNow } from '../../base/core/system.ts';
@@ -140,7 +133,6 @@ export class OutlierDetector {
 
   /** @throws InvalidOptionError */
   constructor(options: OutlierDetectorOptions = {}) {
-    checkOptions('options', options);
     checkOptionKeys('OutlierDetector', options, OUTLIER_KEYS);
     const { intervalMs = 10_000, maxEjectionMs = 300_000, maxEjected = DEFAULT_MAX_EJECTED } = options;
     const { baseEjectionMs = defaultUpTo(30_000, maxEjectionMs) } = options;
@@ -155,7 +147,7 @@ export class OutlierDetector {
     if (failurePercentage !== false) this.#rules.push(['failure-percentage', failurePercentageRule(failurePercentage)]);
     this.#options = options;
     this.#report = reporter(options, 'onEjection or onReturn threw');
-    const now = checkFunction('now', options.now ?? systemNow);
+    const now = options.now ?? systemNow;
     this.#now = () => readTime('the result of now()', now());
     this.#dueAt = this.#intervalEnd = this.#now() + intervalMs;
   }
@@ -357,7 +349,7 @@ export class OutlierDetector {
 /** Reads the result of a request. Any other object would count as a failure, whatever it says. @throws InvalidOptionError */
 function readFailed(failed: unknown): boolean {
   if (typeof failed === 'boolean') return failed;
-  return isError(failed) || checkBoolean('failed', failed);
+  return isError(failed) || failed;
 }
 
 /** The counts of a server's requests in one interval. */
@@ -420,7 +412,7 @@ const CHANCE = 1e-6;
 
 /** Finds servers whose success rate is more than `stdevFactor` standard deviations below the mean. */
 function successRateRule(options: SuccessRateOptions = {}): OutlierRule {
-  const { stdevFactor = 1.9, minNodes = 5, minRequests = 100 } = checkOptions('successRate', options);
+  const { stdevFactor = 1.9, minNodes = 5, minRequests = 100 } = options;
   checkOptionKeys('successRate', options, 'stdevFactor minNodes minRequests');
   checkNumber('successRate.stdevFactor', stdevFactor, { min: 0, integer: false });
   checkNumber('successRate.minNodes', minNodes, { min: 1 });
@@ -446,7 +438,7 @@ function exceedsChance({ requests, failures }: OutlierCounts, rate: number): boo
 
 /** Finds servers whose fraction of failed requests is above `threshold`. */
 function failurePercentageRule(options: FailurePercentageOptions = {}): OutlierRule {
-  const { threshold = 0.85, minNodes = 5, minRequests = 50 } = checkOptions('failurePercentage', options);
+  const { threshold = 0.85, minNodes = 5, minRequests = 50 } = options;
   checkOptionKeys('failurePercentage', options, 'threshold minNodes minRequests');
   checkNumber('failurePercentage.threshold', threshold, { min: 0, max: 1, integer: false });
   checkNumber('failurePercentage.minNodes', minNodes, { min: 1 });

@@ -1,10 +1,10 @@
 /** Takes one server at a time through the steps of a restart or a rollback. */
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { TimeoutError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { reporter, type Report } from '../../base/core/report.ts';
 import { throwIfFailure } from '../../base/core/response.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { systemClock } from '../../base/core/system.ts';
 import { sleep, sleepInBackground } from '../../base/waiting/index.ts';
 import { failureFromResult } from './check-results.ts';
 import { onFairTimeout } from './fair-timeout.ts';
@@ -62,8 +62,8 @@ export class RestartRunner {
   constructor(nodes: readonly string[], actions: RestartActions, options: RollingRestartOptions) {
     this.#nodes = nodes;
     this.#actions = actions;
-    this.#options = checkOptions('options', options);
-    this.#clock = checkClock(options.clock);
+    this.#options = options;
+    this.#clock = options.clock ?? systemClock;
     const fieldsOf = (node: string, call: string): Record<string, string> => ({ node, call });
     this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
     this.#durations = {

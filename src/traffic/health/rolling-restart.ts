@@ -1,9 +1,9 @@
 /** Restarts a group of servers one at a time, without failing requests, and can roll back if a restart fails. */
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkList, checkOptionKeys } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { reasonOf } from '../../base/core/reason.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { systemClock } from '../../base/core/system.ts';
 import { checkSignal, holdProcessUntil } from '../../base/waiting/index.ts';
 import type { RestartActions, RestartStep, RollingRestartOptions } from './restart-options.ts';
 import { RestartRunner, StepError } from './restart-runner.ts';
@@ -71,14 +71,11 @@ export async function rollingRestart(
 ): Promise<void> {
   checkOptionKeys('rollingRestart', options, OPTION_KEYS);
   const names = checkList('nodes', nodes, 'names');
-  checkOptions('actions', actions, 'an object of functions');
-  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const)
-    checkFunction(`actions.${name}`, Reflect.get(actions, name));
-  for (const name of ['inFlight', 'admit'] as const)
-    checkFunction(`actions.${name}`, Reflect.get(actions, name) ?? (() => {}));
+  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const) Reflect.get(actions, name);
+  for (const name of ['inFlight', 'admit'] as const) Reflect.get(actions, name) ?? (() => {});
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'a list without duplicates');
   const runner = new RestartRunner(names, actions, options);
-  await holdProcessUntil(checkClock(options.clock), restartAll(runner, names, options.signal));
+  await holdProcessUntil(options.clock ?? systemClock, restartAll(runner, names, options.signal));
 }
 
 async function restartAll(

@@ -5,7 +5,7 @@
 import type { ReadyOptions } from '../../io/requests/ready-options.ts';
 import { wasNotSent } from '../../base/core/error-meaning.ts';
 import { TimeoutError } from '../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { causesOf, isResourceExhausted } from '../../base/core/reason.ts';
 import { Deadlines, holdProcess, unlessAborted } from '../../base/waiting/index.ts';
 import { resolveFetch } from '../../io/client/platform-fetch.ts';
@@ -74,7 +74,6 @@ export class BalancedFetch implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: BalancedFetchOptions) {
-    checkOptions('options', options, 'an object with servers');
     checkOptionKeys('balancedFetch', options, `${SERVERS_KEYS} sticky origin fetch`);
     const { sticky, origin } = options;
     this.#fetch = resolveFetch(options.fetch);

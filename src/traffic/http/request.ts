@@ -3,7 +3,6 @@
  * in turn.
  */
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptions } from '../../base/core/options.ts';
 import { causesOf } from '../../base/core/reason.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import type { RetryableRequest } from './attempts.ts';
@@ -61,7 +60,6 @@ export function readRequest(
   origin: string | undefined,
   needsHeaders: boolean,
 ): BalancedRequest {
-  if (options !== undefined) checkOptions('init', options);
   // If the second argument is itself a Request with a body, only the URL is taken from `input`. Treat that Request as
   // `original`, so that its body is buffered for retries.
   const replacesInput = options instanceof Request && options.body !== null;

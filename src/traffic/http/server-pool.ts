@@ -5,10 +5,10 @@
 import type { ReadyOptions } from '../../io/requests/ready-options.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
-import { checkClock, systemRandom, isWorkerd } from '../../base/core/system.ts';
+import { systemRandom, isWorkerd, systemClock } from '../../base/core/system.ts';
 import { RendezvousHash } from '../../base/hashing/rendezvous.ts';
 import { onAbort, waitAtMost } from '../../base/waiting/index.ts';
 import type { Balancer, Lease, PickView } from '../balancer/balancer.ts';
@@ -44,7 +44,6 @@ import {
   parseServers,
   rotate,
   type FixedServers,
-  type HttpChecks,
   type HttpServer,
   type ListedServer,
   type ParseName,
@@ -143,7 +142,7 @@ export class ServerPool<Context = HttpRequest> {
     const { name, checks, sticky, parseName = parseOrigin } = config;
     const { strategy = () => httpStrategy(sticky, this.clock, (load) => (this.#latestLoad = load)) } = config;
     const { servers, ejection = {}, signal, random = systemRandom } = options;
-    const clock = (this.clock = checkClock(options.clock));
+    const clock = (this.clock = options.clock ?? systemClock);
     this.maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 });
     this.timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? defaultTimeoutMs(options), { min: 1 });
     this.#attemptTimeoutMs = checkNumber('attemptTimeoutMs', options.attemptTimeoutMs ?? Number.MAX_SAFE_INTEGER, {
@@ -383,11 +382,7 @@ export function pathChecks(
 ): HealthChecksOptions | IsHealthyOptions | undefined {
   if (checks === undefined) return undefined;
   const normalized = typeof checks === 'string' ? { path: checks } : checks;
-  const { path, ...options } = checkOptions<Partial<HttpChecks>>(
-    'checks',
-    normalized,
-    "a path such as '/health', or an object with a path",
-  );
+  const { path, ...options } = normalized;
   if (path === undefined && options.isHealthy !== undefined) return { ...options, isHealthy: options.isHealthy };
   if (typeof path !== 'string' || !/^\/[\x21-\x7e]*$/.test(path))
     throw new InvalidOptionError('path of checks', path, 'a path that begins with / and has no spaces');

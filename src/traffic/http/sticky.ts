@@ -1,6 +1,6 @@
 /** Sticky sessions that a pool keeps in a table: their options, and the ids that servers issue. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkBoolean, checkOptionKeys, pickOptions } from '../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
 import type { LogOptions } from '../../base/core/report.ts';
 import { cookieKey, cookiePairs, headerKey, type HttpRequest } from '../balancer/keys/http-request.ts';
 import type { SessionTable, SessionTableOptions } from '../balancer/layers/sessions/session-table.ts';
@@ -48,7 +48,7 @@ export function checkSticky(sticky: unknown): { header?: string; cookie?: string
   const { header, cookie, learn } = Object(sticky) as { header?: string; cookie?: string; learn?: boolean };
   if ((header === undefined) === (cookie === undefined))
     throw new InvalidOptionError('sticky', sticky, "{ header: 'x-user' } or { cookie: 'session' }");
-  return { ...(header === undefined ? { cookie: cookie! } : { header }), learn: checkBoolean('learn', learn ?? false) };
+  return { ...(header === undefined ? { cookie: cookie! } : { header }), learn: learn ?? false };
 }
 
 /** Reads the option `sticky`, and checks for keys that do not apply to a table. @throws InvalidOptionError, also for a misspelled key */

@@ -1,7 +1,7 @@
 /** Service discovery on Kubernetes: watches the EndpointSlices of a Service, and yields the addresses of its pods. */
 import type { Follower } from '../../base/waiting/feed.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
 import { systemRandom } from '../../base/core/system.ts';
 import { Feed, onAbort } from '../../base/waiting/index.ts';
@@ -89,7 +89,7 @@ export class KubernetesEndpoints implements EndpointSource {
   /** @internal */
   constructor(client: KubernetesClient, options: KubernetesEndpointsOptions) {
     checkClient(client);
-    checkOptionKeys('kubernetesEndpoints', checkOptions('options', options, 'an object with a service'), OPTION_KEYS);
+    checkOptionKeys('kubernetesEndpoints', options, OPTION_KEYS);
     const selector = (this.#selector = checkSelector(options, client));
     const query = { labelSelector: `kubernetes.io/service-name=${selector.service}` };
     const stop = new AbortController();
@@ -246,6 +246,6 @@ function checkTiming(options: KubernetesEndpointsOptions) {
     watchMs: checkNumber('watchMs', watchMs, { min: 1000, max: 86_400_000 }),
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1 }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1 }),
-    random: checkFunction('random', random),
+    random,
   };
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { OverloadedError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import { systemClock } from '../../base/core/system.ts';
 import { holdRequest } from '../../base/waiting/index.ts';
 import { queuedSignalOf, type Policy, type Task, type WaitOptions } from './policy.ts';
 import { WaitingQueue } from './waiting-queue.ts';
@@ -70,11 +70,10 @@ export class RequestScheduler implements Policy, AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: RequestSchedulerOptions) {
-    checkOptions('options', options, 'an object with maxConcurrent');
     checkOptionKeys('RequestScheduler', options, OPTION_KEYS);
     const { maxConcurrent, maxQueued = 1000, queueTimeoutMs = 5000, intervalMs = 1000 } = options;
     const { targetDelayMs = queueTimeoutMs === Infinity ? Infinity : 100 } = options;
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#maxConcurrent = checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
     for (const [name, limit] of Object.entries({ maxQueued, queueTimeoutMs, targetDelayMs }))
       if (limit !== Infinity) checkNumber(name, limit, { min: 0 });

@@ -1,4 +1,4 @@
-import { checkAtLeast, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkAtLeast, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { systemNow } from '../../base/core/system.ts';
 import { TimeWindow } from './breaker/outcome-window.ts';
 
@@ -33,7 +33,6 @@ export class RetryBudget {
 
   /** @throws InvalidOptionError */
   constructor(options: RetryBudgetOptions = {}) {
-    checkOptions('options', options);
     checkOptionKeys('RetryBudget', options, 'ratio minPerSecond windowMs now');
     const { ratio = 0.2, minPerSecond = 10, windowMs = 10_000, now } = options;
     this.#ratio = checkNumber('ratio', ratio, { min: 0, max: 1000, integer: false });

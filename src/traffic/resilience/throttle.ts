@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { ignoreRejection } from '../../base/core/callback-results.ts';
-import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { onAbort } from '../../base/waiting/index.ts';
 import { TimeWindow } from './breaker/outcome-window.ts';
 import { classifyResult, returnedFailureOf } from './http-answers.ts';
@@ -77,7 +77,6 @@ export class AdaptiveThrottle implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: AdaptiveThrottleOptions = {}) {
-    checkOptions('options', options);
     checkOptionKeys('AdaptiveThrottle', options, 'multiplier windowMs judge random clock');
     this.#multiplier = checkNumber('multiplier', options.multiplier ?? 2, { min: 1, integer: false });
     const windowMs = checkNumber('windowMs', options.windowMs ?? 120_000, { min: 1, integer: false });
@@ -86,9 +85,9 @@ export class AdaptiveThrottle implements Policy {
     this.#windowMs = windowMs;
     this.#recentlySent = new TimeWindow(windowMs / 10);
     this.#recentlyAccepted = new TimeWindow(windowMs / 10);
-    this.#judge = checkFunction('judge', options.judge ?? verdictOf);
+    this.#judge = options.judge ?? verdictOf;
     this.#random = options.random ?? systemRandom;
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
   }
 
   /**

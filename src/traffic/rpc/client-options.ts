@@ -1,6 +1,6 @@
 import { checkLiveList, checkNumber } from '../../base/core/options.ts';
 import { createWarnOnce } from '../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { resolveBudget } from '../balancer/layers/attempts.ts';
 import { ByPriority } from '../balancer/layers/by-priority.ts';
 import { PowerOfTwoChoices } from '../balancer/power-of-two-choices.ts';
@@ -26,7 +26,7 @@ export function checkClientOptions(
   client: object,
 ): ResolvedClientOptions {
   const { random = systemRandom, hedgeMs } = options;
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   return {
     clock,
     random,

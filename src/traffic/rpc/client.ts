@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import type { LogOptions } from '../../base/core/report.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import type { ReadyOptions } from '../../io/requests/ready-options.ts';
@@ -115,7 +115,7 @@ export class RpcClient implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: RpcClientOptions) {
-    const { transport } = checkOptions('options', options, 'an object with transport and servers');
+    const { transport } = options;
     checkOptionKeys('rpcClient', options, OPTION_KEYS);
     const { middleware, timeoutMs, codecs, ...settings } = checkClientOptions(options, this);
     const { clock, balancer } = settings;

@@ -6,7 +6,7 @@ import type { UnlessBuffer } from '../../base/codec/plain-type.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { shared } from '../../base/core/copies.ts';
 import { InvalidOptionError, type Outcome } from '../../base/core/errors.ts';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkRecord } from '../../base/core/options.ts';
 import {
   checkSchema,
   describeIssues,
@@ -169,14 +169,14 @@ export function method<
     UnlessBuffer<SchemaInput<NoInfer<Input>>, { 'an input must be declared as Uint8Array, not Buffer': never }>,
 ): Method<NoInfer<Input>, NoInfer<Output>, NoInfer<Stream>>;
 export function method(options: MethodOptions<AnySchema, AnySchema, StreamKind> = {}): Method {
-  const { input, output, idempotent = false, timeoutMs } = checkOptions('options', options);
+  const { input, output, idempotent = false, timeoutMs } = options;
   checkOptionKeys('method', options, 'input output idempotent timeoutMs stream');
   const stream = options.stream ?? 'none';
   if (!STREAMS.includes(stream)) throw new InvalidOptionError('stream', stream, `one of ${STREAMS.join(', ')}`);
   return Object.freeze({
     input: input === undefined ? NO_INPUT : checkSchema('input', input),
     output: output === undefined ? NO_OUTPUT : checkSchema('output', output),
-    idempotent: checkBoolean('idempotent', idempotent),
+    idempotent,
     timeoutMs: timeoutMs === undefined ? undefined : checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
     stream,
   });

@@ -6,7 +6,6 @@ import type { Clock } from '../../base/core/clock.ts';
 import { sharedWeakMap } from '../../base/core/copies.ts';
 import { MalformedError, QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkOptions } from '../../base/core/options.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { ChannelRequests, RequestError } from '../../io/requests/request.ts';
 import { replyDroppedEnvelope, type RequestContext } from '../../io/requests/serve.ts';
@@ -62,7 +61,6 @@ export class Endpoint {
 
   /** Returns the endpoint of a transport, and creates it on first use. @throws InvalidOptionError */
   static of(transport: Transport, clock: Clock): Endpoint {
-    checkOptions('transport', transport, 'a transport, such as that of openTcpTransport');
     return endpoints.getOrInsertComputed(transport, () => new Endpoint(transport, clock));
   }
 

@@ -4,7 +4,6 @@
  */
 import { isInstance } from '../../base/core/copies.ts';
 import { InvalidOptionError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
-import { checkOptions } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { onAbort } from '../../base/waiting/index.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
@@ -66,7 +65,6 @@ export interface Implementation {
  * @throws InvalidOptionError if a handler is missing
  */
 export function implement<M extends Methods>(service: ServiceDefinition<M>, handlers: Handlers<M>): Implementation {
-  checkOptions('handlers', handlers, 'an object with a function for each method');
   for (const name of Object.keys(service.methods)) {
     const handler: unknown = handlers[name];
     if (typeof handler !== 'function') throw new InvalidOptionError(`handlers.${name}`, handler, 'a function');

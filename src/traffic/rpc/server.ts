@@ -3,7 +3,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
 import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import {
   resolveOnError,
   reporter,
@@ -13,7 +13,7 @@ import {
   type WarnOnce,
 } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
-import { checkClock } from '../../base/core/system.ts';
+import { systemClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { waitAtMost } from '../../base/waiting/index.ts';
 import { RequestError } from '../../io/requests/request.ts';
@@ -169,10 +169,9 @@ export class RpcServer implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: RpcServerOptions) {
-    checkOptions('options', options, 'an object with services');
     checkOptionKeys('rpcServer', options, 'services middleware codecs onError log clock');
     const services = checkList('services', options.services, 'results of implement()');
-    this.clock = checkClock(options.clock);
+    this.clock = options.clock ?? systemClock;
     const logFieldsOf = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     this.#report = reporter<[CallContext]>(options, 'a call failed on the server', logFieldsOf);
     this.#reportsAsWarning = !resolveOnError(options) && options.log === undefined;
@@ -205,7 +204,7 @@ export class RpcServer implements AsyncDisposable {
    * @throws QuorateError with code `already-served` when another server listens there
    */
   listen(transport: Transport, options: ListenOptions = {}): void {
-    const { maxCalls } = checkOptionKeys('listen', checkOptions('options', options), 'maxCalls', this.warnOnce);
+    const { maxCalls } = checkOptionKeys('listen', options, 'maxCalls', this.warnOnce);
     const limit = new CallLimit(maxCalls, this.memory, CALL_BYTES);
     if (this.#state !== 'open') throw new ClosedError('the RPC server');
     const endpoint = Endpoint.of(transport, this.clock);

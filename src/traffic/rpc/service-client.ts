@@ -4,7 +4,7 @@
  */
 import { unpackTypes } from '../../base/codec/value-types.ts';
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
 import { checkSignal, withAnySignal } from '../../base/waiting/index.ts';
@@ -61,7 +61,7 @@ export function serviceClient<M extends Methods>(
   service: ServiceDefinition<M>,
   settings: ClientSettings,
 ): ServiceClient<M> {
-  const { methods } = checkOptions('service', service, 'a result of defineService()');
+  const { methods } = service;
   const calls = Object.entries(methods).map(([name, method]) => {
     const send = announcingSend(service, name, settings);
     return [name, createMethodCaller(service.name, name, method, { ...settings, send })];

@@ -7,7 +7,7 @@ import { lstat, opendir, readlink, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join, parse, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { InvalidOptionError, isQuorateError } from '../../core/errors.ts';
-import { checkBoolean, checkOptionKeys } from '../../core/options.ts';
+import { checkOptionKeys } from '../../core/options.ts';
 import { reasonOf } from '../../core/reason.ts';
 import { ConfigError } from '../config-error.ts';
 import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.ts';
@@ -78,7 +78,7 @@ export function file(path: string | URL, options: FileOptions = {}): ConfigSourc
   if (typeof name !== 'string' || name === '') throw new InvalidOptionError('path', path, 'the path of a file');
   checkOptionKeys('file', options, 'prefix names optional format');
   const variables = checkVariables({ prefix: '', ...options });
-  const isOptional = checkBoolean('optional', options.optional ?? false);
+  const isOptional = options.optional ?? false;
   const format = options.format ?? formatOf(name);
   const watchers = new Set<FileWatcher>();
   const changes = new FileChanges(async () => {

@@ -5,7 +5,7 @@
  */
 import { greatestCommonDivisor, sum } from '../../core/arithmetic.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
-import { checkBoolean, checkFunction, checkNumber, checkOptions } from '../../core/options.ts';
+import { checkNumber } from '../../core/options.ts';
 import { checkNodes, type NodesLike } from '../consistent-hash.ts';
 import { derive32 } from '../mix.ts';
 import { FlowNetwork } from './flow.ts';
@@ -50,12 +50,12 @@ export interface PlanMovesOptions {
  * @throws InvalidOptionError if the two maps do not have the same shards
  */
 export function planMoves(from: ShardMap, to: ShardMap, options: PlanMovesOptions = {}): Move[] {
-  const { matchOrder = false } = checkOptions('options', options);
+  const { matchOrder = false } = options;
   checkMap('from', from);
   checkMap('to', to);
   if (!from.hasSameShards(to))
     throw new InvalidOptionError('to', to, 'a map with the same shards; split or merge first');
-  const movesOf = checkBoolean('matchOrder', matchOrder) ? orderedMovesBetween : movesBetween;
+  const movesOf = matchOrder ? orderedMovesBetween : movesBetween;
   return from.shards.flatMap(({ id, nodes }, i) => movesOf(id, nodes, to.shards[i]!.nodes));
 }
 
@@ -77,7 +77,6 @@ export function planMoves(from: ShardMap, to: ShardMap, options: PlanMovesOption
  * @throws InvalidOptionError
  */
 export function rebalance(map: ShardMap, nodes: NodesLike, options: RebalanceOptions = {}): Move[] {
-  checkOptions('options', options);
   checkMap('map', map);
   const replicas = checkNumber('replicas', options.replicas ?? defaultReplicas(map), { min: 1, max: MAX_REPLICAS });
   const targetNodes = targetNodesOf(nodes, options.zoneOf);
@@ -109,7 +108,6 @@ interface TargetNode {
 
 /** The nodes with a positive weight, sorted by name. Without `zoneOf`, all nodes are in one zone. */
 function targetNodesOf(nodes: NodesLike, zoneOf: (node: string) => string = () => ''): TargetNode[] {
-  checkFunction('zoneOf', zoneOf);
   const weights = new Map(checkNodes(nodes));
   const names = [...weights.keys()].filter((name) => weights.get(name)! > 0).sort();
   return names.map((node) => ({ node, weight: weights.get(node)!, zone: checkZone(node, zoneOf(node)) }));

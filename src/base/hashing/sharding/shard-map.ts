@@ -1,6 +1,6 @@
 import { isInstance, sharedSymbol } from '../../core/copies.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
-import { checkFunction, checkList, checkNumber } from '../../core/options.ts';
+import { checkList, checkNumber } from '../../core/options.ts';
 import type { KeyLike } from '../key.ts';
 import { applyMove, type Move } from './move.ts';
 import {
@@ -156,7 +156,6 @@ export class ShardMap {
    * `map.assignEach(({ id }) => ring.getN(id, 3))`.
    */
   assignEach(nodesOf: (shard: Shard) => readonly string[]): ShardMap {
-    checkFunction('nodesOf', nodesOf);
     return this.#withNodes(new Map(this.shards.map((shard, index) => [index, nodesOf(shard)])));
   }
 

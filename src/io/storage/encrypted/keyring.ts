@@ -5,7 +5,7 @@
 import { hkdfSync, randomBytes } from 'node:crypto';
 import { checkBytes, copyBytes } from '../../../base/core/bytes.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkList, checkOptions } from '../../../base/core/options.ts';
+import { checkBoolean, checkList } from '../../../base/core/options.ts';
 
 /** The size of an AES-256 key. */
 export const KEY_BYTES = 32;
@@ -61,7 +61,7 @@ export class Keyring {
 
   /** @throws InvalidOptionError if `keys` is empty, or holds an invalid key */
   constructor(options: EncryptionOptions) {
-    const { keys, acceptPlain = false } = checkOptions('options', options);
+    const { keys, acceptPlain = false } = options;
     this.acceptPlain = checkBoolean('acceptPlain', acceptPlain);
     const checked = checkList('keys', keys, 'keys').map((key) => copyBytes(checkKey('keys', key)));
     const [newest] = checked;

@@ -3,7 +3,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { unusableDirectory } from './errors.ts';
 import type { FileLayer } from './file-layer.ts';
 import { nodeFileLayer } from './node-file-layer.ts';
@@ -86,7 +86,7 @@ export function checkFileJournalOptions(options: FileJournalOptions): CheckedFil
     segmentBytes: checkNumber('segmentBytes', segmentBytes, { min: 4096, max: 0x1_0000_0000 }),
     maxQueuedBytes: checkNumber('maxQueuedBytes', maxQueuedBytes, { min: 4096, max: MAX_DATA_BYTES }),
     closeTimeoutMs: checkNumber('closeTimeoutMs', options.closeTimeoutMs ?? 10_000, { min: 1, max: 0x7fff_ffff }),
-    clock: checkClock(options.clock),
+    clock: options.clock ?? systemClock,
     fileLayer: options.fileLayer ?? nodeFileLayer,
   };
 }

@@ -1,9 +1,9 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../base/core/clock.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { reporter, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { holdProcess, sleepInBackground } from '../../../base/waiting/index.ts';
 import { manifestsIn } from '../../driver/record-files.ts';
 import { backupFileJournal, openJournalBackup, type JournalBackup } from './backup.ts';
@@ -67,13 +67,13 @@ const KEYS = 'directory target everyMs keep check onBackup onFailure signal cloc
  * @throws (as rejections) InvalidOptionError; JournalError when the target cannot be used at the start
  */
 export async function backUpRegularly(options: RegularBackupsOptions): Promise<void> {
-  const { signal, check, onBackup } = checkOptionKeys('backUpRegularly', checkOptions('options', options), KEYS);
+  const { signal, check, onBackup } = checkOptionKeys('backUpRegularly', options, KEYS);
   const directory = checkDirectory('directory', options.directory);
   const target = checkDirectory('target', options.target);
   const everyMs = checkNumber('everyMs', options.everyMs, { min: 1 });
   const keep = checkNumber('keep', options.keep ?? 7, { min: 1 });
-  const clock = checkClock(options.clock);
-  const onFailure = checkFunction('onFailure', options.onFailure ?? reporter(options, 'a backup failed'));
+  const clock = options.clock ?? systemClock;
+  const onFailure = options.onFailure ?? reporter(options, 'a backup failed');
   const latestBackupTime = timeOf((await listCompleteBackups(target)).at(-1) ?? '');
   const age = clock.wall() - latestBackupTime;
   let waitMs = age >= 0 && age < everyMs ? everyMs - age : 0;

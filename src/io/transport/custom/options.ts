@@ -1,7 +1,7 @@
 import type { Codec } from '../../../base/core/codec.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { ReportOptions } from '../../../base/core/report.ts';
 import { checkClusterName } from '../cluster-name.ts';
 import type { Codecs } from '../codec-port.ts';
@@ -108,7 +108,7 @@ export interface CheckedOptions
 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkCustomOptions(options: CustomTransportOptions): CheckedOptions {
-  const { send, address, close = () => {} } = checkOptions('options', options);
+  const { send, address, close = () => {} } = options;
   checkOptionKeys('createTransport', options, KEYS);
   const id = checkNodeId('id', options.id);
   return {
@@ -116,8 +116,8 @@ export function checkCustomOptions(options: CustomTransportOptions): CheckedOpti
     ...checkReports(options),
     id,
     clusters: checkClusters(options.cluster ?? null),
-    send: checkFunction('send', send),
-    close: checkFunction('close', close),
+    send,
+    close,
     address: address === undefined ? null : checkAddress('address', address),
     addresses: checkAddresses(id, options.addresses, checkAddress),
     maxMessageBytes: checkNumber('maxMessageBytes', options.maxMessageBytes ?? 8 << 20, { min: 1 }),

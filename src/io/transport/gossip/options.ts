@@ -1,5 +1,5 @@
 import { MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.ts';
 import { refuseUnsetSecret, type Secret } from '../secrets.ts';
 import { checkMilliseconds } from '../stream/options.ts';
@@ -71,7 +71,7 @@ export interface CheckedGossipOptions extends Omit<CheckedOptions, 'secrets'> {
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkGossipOptions(options: GossipTransportOptions): CheckedGossipOptions {
   checkOptionKeys('openGossipTransport', options, GOSSIP_KEYS);
-  const { secret = null, ...others } = checkOptions('options', options, 'an object with an id and a cluster');
+  const { secret = null, ...others } = options;
   const { secrets: _, ...udp } = checkUdpOptions(others);
   refuseUnsetSecret(options, udp.listen.host);
   const keyring = secret === null ? null : new GossipKeyring(secret);

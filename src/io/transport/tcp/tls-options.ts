@@ -4,7 +4,7 @@ import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import { isBytes } from '../../../base/core/bytes.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { normalizePem } from '../../../base/core/pem.ts';
 import { namesNode } from '../stream/handshake.ts';
 import { namesIn } from './certificate.ts';
@@ -58,7 +58,7 @@ export interface CheckedTls {
  * @throws InvalidOptionError, which never includes a key
  */
 export function checkTls(id: NodeId, tls: TlsOptions, listens: boolean): CheckedTls {
-  checkOptionKeys('tls', checkOptions('tls', tls, 'an object { cert, key, ca }'), 'cert key ca clientCertificates');
+  checkOptionKeys('tls', tls, 'cert key ca clientCertificates');
   const ca = checkAuthorities(tls.ca);
   const clientCertificates = tls.clientCertificates ?? true;
   const context = { ca, minVersion: 'TLSv1.2' } as const;

@@ -2,7 +2,7 @@ import { parseAddress, type HostPort } from '../../../base/core/address.ts';
 import type { Codec } from '../../../base/core/codec.ts';
 import type { QuorateError } from '../../../base/core/errors.ts';
 import { checkNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { LogOptions, ReportOptions } from '../../../base/core/report.ts';
 import { checkClusterName } from '../cluster-name.ts';
 import type { Codecs } from '../codec-port.ts';
@@ -130,7 +130,6 @@ export const MIN_MESSAGE_BYTES = 64;
 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
-  checkOptions('options', options, 'an object with an id and a cluster');
   const id = checkNodeId('id', options.id);
   const cluster = checkClusterName(options.cluster);
   const secret = options.secret ?? null;

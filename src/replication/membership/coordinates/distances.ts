@@ -1,6 +1,5 @@
 import { LinkedMap } from '../../../base/collections/linked-map.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptions } from '../../../base/core/options.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import type { PingAnswered } from '../commands.ts';
 import type { Membership } from '../membership.ts';
@@ -31,7 +30,7 @@ export class Distances {
 
   /** @param random - a source of random numbers, uniform in [0, 1); by default `systemRandom` */
   constructor(membership: Pick<Membership, 'on' | 'off' | 'locate'>, random: () => number = systemRandom) {
-    this.#membership = checkOptions('membership', membership, 'a Membership');
+    this.#membership = membership;
     this.#position = new NetworkPosition(random);
     membership.on('answered', this.#onAnswered);
     membership.locate(this.#position.coordinate);

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import { Lifetime } from '../../../base/waiting/lifetime.ts';
@@ -58,7 +58,7 @@ export class GroupMember extends Membership {
    * signal aborts
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
-    checkOptionKeys('ready', checkOptions('options', options), 'signal timeoutMs', this.#logging);
+    checkOptionKeys('ready', options, 'signal timeoutMs', this.#logging);
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? JOIN_TIMEOUT_MS, { min: 1, max: 0x7fff_ffff });
     if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeedError(this.#addresses, timeoutMs);

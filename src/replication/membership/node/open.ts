@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { parseAddress } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { findIp, localGpid } from '../../../base/id/node.ts';
 import { openGossipTransport } from '../../../io/transport/gossip.ts';
 import type { GossipTransportOptions } from '../../../io/transport/gossip/options.ts';
@@ -56,11 +56,7 @@ const OPTION_KEYS = `name cluster seeds stopOnSignals ${MEMBERSHIP_KEYS} ${TRANS
  *   `address-unavailable` when this machine cannot listen at that address
  */
 export async function openMembership(options: OpenMembershipOptions): Promise<GroupMember> {
-  const {
-    name,
-    cluster = 'quorate',
-    stopOnSignals = false,
-  } = checkOptions('options', options, 'an object with a name');
+  const { name, cluster = 'quorate', stopOnSignals = false } = options;
   const seed: unknown = checkOptionKeys('openMembership', options, OPTION_KEYS).seed;
   if (typeof seed === 'string' || Array.isArray(seed))
     throw new InvalidOptionError('seed', seed, 'a number; for addresses of members use seeds');

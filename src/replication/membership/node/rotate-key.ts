@@ -5,7 +5,7 @@
 import { isBytes } from '../../../base/core/bytes.ts';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import type { Keyring } from '../../../io/transport/gossip/keyring.ts';
@@ -62,7 +62,7 @@ export async function rotateKey(
   secret: Secret,
   options: QueryOptions = {},
 ): Promise<KeyRotation> {
-  checkOptionKeys('rotateKey', checkOptions('options', options), QUERY_KEYS);
+  checkOptionKeys('rotateKey', options, QUERY_KEYS);
   checkSignal(options.signal);
   const id = keyring.add(secret);
   const steps: readonly (readonly [string, unknown])[] = [

@@ -2,9 +2,9 @@ import type { Clock } from '../../../base/core/clock.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import type { ListedMember } from '../../../base/core/members.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { resolveLogOption, resolveOnError, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import type { Channel, Transport } from '../../../base/core/transport.ts';
 import { checkMethods } from '../../../io/driver/check-methods.ts';
 import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.ts';
@@ -90,7 +90,7 @@ const OPTION_KEYS = 'transport shape members journal group clock random compareE
 export function resolveMergeOptions<Shape extends MergeShape>(
   options: MergeReplicaOptions<Shape>,
 ): ResolvedMergeOptions<Shape> {
-  const { transport, journal, members } = checkOptions('options', options, 'an object with a transport and members');
+  const { transport, journal, members } = options;
   checkOptionKeys('openMergeReplica', options, OPTION_KEYS);
   checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
   if (journal !== undefined) checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
@@ -103,8 +103,8 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     peers: isMemberSource(members) ? members : checkFixedMembers(members),
     journal: journal ?? null,
     group,
-    clock: checkClock(options.clock),
-    random: checkFunction('random', options.random ?? systemRandom),
+    clock: options.clock ?? systemClock,
+    random: options.random ?? systemRandom,
     compareEveryMs: checkNumber('compareEveryMs', options.compareEveryMs ?? 2000, { min: 1, integer: false }),
     maxMessageBytes: Math.min(maxPayloadBytes(channel), MAX_MESSAGE_BYTES),
     maxTransportBytes: Math.min(maxPayloadBytes(channel), MAX_TRANSPORT_BYTES),

@@ -4,7 +4,6 @@
  */
 import { checkBytes, copyBytes } from '../../../base/core/bytes.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction } from '../../../base/core/options.ts';
 import { checkSync } from '../../../base/core/callback-results.ts';
 import type { Entry } from '../store.ts';
 import { plainType, type MergeType, type Site } from './type.ts';
@@ -112,7 +111,6 @@ export class MergedDocument {
 
 /** A {@link MergedDocument}: for text that several people edit at once. */
 export function document(merge: MergeUpdates): MergeType<MergedDocument> {
-  checkFunction('merge', merge, 'a function that merges updates, such as Y.mergeUpdates');
   const checked: MergeUpdates = (updates) => checkSync('merge', merge(updates));
   return plainType((location) => new MergedDocument(location, checked));
 }

@@ -1,7 +1,6 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkOptions } from '../../../base/core/options.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { checkSignal, retryTemporary } from '../../../base/waiting/index.ts';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.ts';
@@ -68,7 +67,6 @@ export function clusterCalls(operator: OperatorRoute): ClusterCalls {
     },
     async changeMembers(change, options = {}) {
       checkCallOptions('changeMembers', options, 'signal force');
-      checkOptions('change', change, "an object such as { type: 'remove', member: 'c' }");
       const { force = false, signal } = options;
       if (typeof force !== 'boolean') throw new InvalidOptionError('force', force, 'true or false');
       await askLeader(operator, { $cluster: 'change', change, force }, signal);

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
-import { checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import type { ExpiredEntries } from './expired.ts';
 import type { StateKey } from './keys.ts';
 
@@ -33,7 +33,7 @@ const MAX_TIME_MS = Number.MAX_SAFE_INTEGER;
 /** The time at which an entry expires; `Infinity` for never. @throws InvalidOptionError */
 export function timeOfExpiry(expiry: Expiry, now: number): number {
   const allowed = 'an object such as { ttlMs: 60_000 } or { expiresAt: date.getTime() }';
-  if (!isPlain(checkOptions('expiry', expiry, allowed))) throw new InvalidOptionError('expiry', expiry, allowed);
+  if (!isPlain(expiry)) throw new InvalidOptionError('expiry', expiry, allowed);
   const { ttlMs, expiresAt, ...others } = expiry;
   // Throw rather than warn: with a misspelled key, the entry would never expire.
   for (const key of Object.keys(others)) throw new InvalidOptionError('a key of expiry', key, 'ttlMs or expiresAt');

@@ -1,6 +1,6 @@
 import { describeValue, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkKey, type Key } from '../../../base/core/key.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 
 /**
  * The key of a map entry: a number, a string, or a tuple of these, such as `['ann', 7]`. Numbers sort first, then
@@ -143,7 +143,7 @@ export function intervalOf(range: Range<StateKey>): Interval {
   if (Array.isArray(range))
     throw new InvalidOptionError('range', range, 'an object such as { prefix } or { from, to }');
   checkOptionKeys('the range of an orderedMap', range, 'from to prefix reverse');
-  const { from, to, prefix } = checkOptions('range', range, 'an object such as { from, to }') as Partial<Interval> & {
+  const { from, to, prefix } = range as Partial<Interval> & {
     readonly prefix?: StateKey;
   };
   if (prefix === undefined) return { from, to };

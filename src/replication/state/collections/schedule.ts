@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import type { StateCall } from '../command.ts';
 import type { PlainInput } from '../../../base/codec/plain-type.ts';
 import type { CollectionKind } from './collection.ts';
@@ -64,7 +64,7 @@ class ScheduleCollection extends InsertionOrderedMap<string, StateCall> implemen
   add(name: string, args: unknown, options: ScheduleOptions): string {
     this.changes.requireOpen();
     const { commands } = this.expiries!;
-    checkOptionKeys('add', checkOptions('options', options, 'such as { delayMs: 60_000 }'), 'delayMs at id');
+    checkOptionKeys('add', options, 'delayMs at id');
     const { delayMs, at, id = commands.newId() } = options;
     if (!commands.has(name)) throw new InvalidOptionError('command', name, 'the name of a command of this state');
     if (!Array.isArray(args)) throw new InvalidOptionError('args', args, 'an array of the arguments');

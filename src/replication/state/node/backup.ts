@@ -1,7 +1,6 @@
 import { basename } from 'node:path';
 import { isBytes } from '../../../base/core/bytes.ts';
 import { MalformedError } from '../../../base/core/errors.ts';
-import { checkFunction } from '../../../base/core/options.ts';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.ts';
 import type { SourceFile } from '../../../io/storage/file/attached.ts';
 import { writeBackup } from '../../../io/storage/file/backup.ts';
@@ -41,7 +40,7 @@ export async function fetchBackup(
 ): Promise<JournalReport> {
   checkCallOptions('backUp', options, 'signal onProgress');
   const { signal } = options;
-  const onProgress = checkFunction('onProgress', options.onProgress ?? (() => {}));
+  const onProgress = options.onProgress ?? (() => {});
   const to = checkDirectory('directory', directory);
   const ask = (step: BackupStep): Promise<unknown> => askLeader(operator, { $cluster: 'backup', step }, signal);
   const { id, metadata, files, groups } = parseManifest(await ask({ type: 'begin' }));

@@ -1,6 +1,6 @@
 import { parseAddress } from '../../../base/core/address.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptions, checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
 import { openClusterClientTransport, type TcpTransport } from '../../../io/transport/tcp.ts';
 import type { TcpTransportOptions } from '../../../io/transport/tcp/options.ts';
 import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.ts';
@@ -46,7 +46,7 @@ export interface ConnectedClient<State extends AnyState = AnyState> extends Stat
  * @throws QuorateError with code `unknown-option` if an option name is misspelt
  */
 export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<ConnectedClient<State>> {
-  checkOptionKeys('connect', checkOptions('options', options), `${CONNECT_KEYS} state`);
+  checkOptionKeys('connect', options, `${CONNECT_KEYS} state`);
   const { members } = options;
   const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
   const transport = await openClientTransport(options);

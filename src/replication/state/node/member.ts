@@ -2,9 +2,9 @@ import { parseAddress, type HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkOptions, checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
-import { checkClock, systemRandomId } from '../../../base/core/system.ts';
+import { systemRandomId, systemClock } from '../../../base/core/system.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import { setRedirect } from '../../../io/driver/member-addresses.ts';
 import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.ts';
@@ -191,7 +191,7 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
   userOptions: MemberOptions<State> | InStatefulSet<MemberOptions<State>>,
   openNode: OpenNode<Node>,
 ): Promise<MemberOn<State, Node>> {
-  checkOptionKeys(callName, checkOptions('options', userOptions), `${MEMBER_KEYS} ${STATE_KEYS}`);
+  checkOptionKeys(callName, userOptions, `${MEMBER_KEYS} ${STATE_KEYS}`);
   const { options, set: podSet } = await resolvePodOptions(userOptions);
   const { clock, group, reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);
@@ -304,7 +304,7 @@ async function connectForRejoin(options: MemberOptions): Promise<RejoiningMember
   if (Object.keys(members).length === 0)
     throw new InvalidOptionError('members', id, 'the list of all members when rejoin is set');
   const cluster = await connect({ ...pickOptions(options, CONNECT_KEYS), members, state });
-  return { id, address: address!, cluster, clock: checkClock(options.clock) };
+  return { id, address: address!, cluster, clock: options.clock ?? systemClock };
 }
 
 /** Validates the options that can be checked before anything is opened. @throws InvalidOptionError */

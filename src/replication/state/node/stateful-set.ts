@@ -4,7 +4,7 @@ import { readTextFile } from '../../../base/config/node/text-file.ts';
 import type { HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { MAX_MEMBERS } from '../../../io/driver/members.ts';
 import { addressOf, firstPods, MAX_DOMAIN_LENGTH, ordinalOf, type PodSet } from '../stateful-set/set.ts';
 
@@ -95,7 +95,6 @@ function currentEnvironment(): PodEnvironment {
 
 /** Finds out which pod this is. @throws InvalidOptionError */
 export async function findPod(options: StatefulSetOptions, host = currentEnvironment()): Promise<PodIdentity> {
-  checkOptions('statefulSet', options, "an object such as { service: 'app' }");
   checkOptionKeys('statefulSet', options, 'service namespace domain port founders removeAfterMs pod');
   const { POD_NAME, POD_IP } = host.environment;
   const id = options.pod ?? (POD_NAME || host.hostName.split('.')[0]!);

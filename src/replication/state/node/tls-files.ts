@@ -8,7 +8,7 @@ import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { normalizePem } from '../../../base/core/pem.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import type { TcpTransport } from '../../../io/transport/tcp.ts';
 import type { TlsOptions } from '../../../io/transport/tcp/tls-options.ts';
 import { every } from '../every.ts';
@@ -46,7 +46,7 @@ export class TlsReloader {
     this.#files = files;
     this.#apply = apply;
     this.#logging = options;
-    this.stop = every(checkClock(options.clock), POLL_MS, () => this.poll());
+    this.stop = every(options.clock ?? systemClock, POLL_MS, () => this.poll());
   }
 
   /**

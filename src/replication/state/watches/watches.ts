@@ -4,7 +4,6 @@
  */
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkOptions } from '../../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import {
   checkSignal,
@@ -119,7 +118,7 @@ export class Watches {
   /** See {@link WatchQuery}. */
   open(name: string, args: readonly unknown[] = [], options: WatchOptions = {}): QueryWatch<unknown> {
     const { definition } = this.#options;
-    checkCallOptions('watch', checkOptions('options', options), 'signal', this.#options.reporting);
+    checkCallOptions('watch', options, 'signal', this.#options.reporting);
     const signal = checkSignal(options.signal);
     const queries = Object.keys(definition.queries as object);
     if (!queries.includes(name))

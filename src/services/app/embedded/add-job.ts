@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { createDraft, type JobOptions } from '../../jobs/draft.ts';
 import type { WritableState } from '../../jobs/embedded/rows.ts';
@@ -17,9 +17,7 @@ export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<JobsLink,
     input: unknown,
     options: Omit<JobOptions, 'children'> & { readonly maxJobs?: number } = {},
   ): string => {
-    const unsupportedKey = ['children', 'ifWaiting'].find(
-      (key) => Reflect.get(checkOptions('options', options), key) !== undefined,
-    );
+    const unsupportedKey = ['children', 'ifWaiting'].find((key) => Reflect.get(options, key) !== undefined);
     if (unsupportedKey !== undefined)
       throw new InvalidOptionError(unsupportedKey, 'given', 'left out in context.addJob; use queue.add');
     checkOptionKeys('addJob', options, 'id key priority delayMs runAt maxJobs', reporting);

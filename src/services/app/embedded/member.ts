@@ -3,7 +3,7 @@
  * and two guest replicas.
  */
 import { pickOptions } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { capacityOf } from '../../../replication/state/capacity.ts';
 import { CLIENT_KEYS } from '../../../replication/state/client.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
@@ -118,7 +118,7 @@ class Replicas<State extends AnyState> {
 
   async open(openHost: OpenHost<State>): Promise<AppMember<State>> {
     const options = this.#options;
-    const clock = checkClock(options.clock);
+    const clock = options.clock ?? systemClock;
     let leaderSince = clock.now();
     const state = appState<State>(options, () => clock.now() - leaderSince);
     const settings = {

@@ -1,5 +1,5 @@
-import { checkOptions, pickOptions } from '../../../base/core/options.ts';
-import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { pickOptions } from '../../../base/core/options.ts';
+import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import type { PartClient, WithParts, WithPayloadLimit } from '../../../replication/state/client.ts';
 import type { AnyState, Calls } from '../../../replication/state/define.ts';
 import type {
@@ -66,15 +66,15 @@ export function createEmbeddedParts<State extends AnyState>(
   const sagas = partOf<typeof transactionState>('sagas');
   const transactions = replicatedTransactions(sagas.with({}));
   const wakes = sagas as unknown as PartClient<typeof wakesState>; // the part combines both states
-  wakeChannels.set(transactions, embeddedWakes(wakes, checkClock(options.clock), options.random ?? systemRandom));
+  wakeChannels.set(transactions, embeddedWakes(wakes, options.clock ?? systemClock, options.random ?? systemRandom));
   return {
     state,
     jobs: new Jobs(
-      new EmbeddedEngine(access, checkClock(options.clock), options.random),
+      new EmbeddedEngine(access, options.clock ?? systemClock, options.random),
       pickOptions(options, LINK_KEYS),
     ),
     transactions,
     rateLimiter: (name, rule) =>
-      new EmbeddedRateLimiter((signal) => limits.with({ signal }), { ...shared, ...checkOptions('rule', rule), name }),
+      new EmbeddedRateLimiter((signal) => limits.with({ signal }), { ...shared, ...rule, name }),
   };
 }

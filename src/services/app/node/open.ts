@@ -1,6 +1,6 @@
 import { refuseListedSagas } from '../../transaction/coordinator/options.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
-import { checkOptions, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
@@ -68,7 +68,7 @@ export async function openApp<State extends AnyState>(
   target: Database | string | undefined,
   options: AppOptions<State> & DatabaseAppOptions = {},
 ): Promise<RunningApp<State>> {
-  const { prefix } = checkOptions('options', options);
+  const { prefix } = options;
   const isDatabase = typeof (Object(target) as Partial<Database>).dialect === 'string';
   const location = isDatabase ? parseDatabaseLocation(target as Database, prefix) : await readAppUrl(target);
   refuseListedSagas(options, 'sagas');

@@ -1,7 +1,7 @@
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { causesOf } from '../../../base/core/reason.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { retryTemporary } from '../../../base/waiting/index.ts';
 import { isPermanent, isRefusedLogin } from '../../../io/sql/errors.ts';
 import type { AppOptions } from './options.ts';
@@ -23,7 +23,7 @@ function mayBeStarting(error: unknown): boolean {
 
 /** Retries `open` while the server is unreachable, until `timeoutMs` has passed. @throws the last attempt's error */
 export function waitForServer<Opened>(options: AppOptions, open: () => Promise<Opened>): Promise<Opened> {
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   const deadline = clock.now() + (options.timeoutMs ?? 30_000);
   const mayRetry = (error: unknown): boolean => clock.now() < deadline && mayBeStarting(error);
   return retryTemporary({ ...BACKOFF, clock, random: options.random }, open, mayRetry);

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { reporter } from '../../../base/core/report.ts';
 import type { Fetch } from '../requests/fetch.ts';
 import { checkHttpOptions } from '../requests/settings.ts';
@@ -54,7 +54,7 @@ export interface ConsulOptions extends ServerStoreOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  */
 export async function connectConsul(options: ConsulOptions = {}): Promise<CoordinationStore> {
-  const { token = '', encodePrefix = true } = checkOptions('options', options);
+  const { token = '', encodePrefix = true } = options;
   checkOptionKeys(
     'connectConsul',
     options,
@@ -63,7 +63,7 @@ export async function connectConsul(options: ConsulOptions = {}): Promise<Coordi
   if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'a string with an ACL token');
   if (/[^ -~]/.test(token.trim())) throw new InvalidOptionError('token', 'not printable ASCII', 'one line of ASCII');
   const settings = checkHttpOptions(options, '127.0.0.1:8500');
-  if (!checkBoolean('encodePrefix', encodePrefix) && !isLiteral(settings.prefix))
+  if (!encodePrefix && !isLiteral(settings.prefix))
     throw new InvalidOptionError(
       'prefix',
       settings.prefix,

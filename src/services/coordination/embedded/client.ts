@@ -1,6 +1,6 @@
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import type { ReportOptions } from '../../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { retryTemporary } from '../../../base/waiting/index.ts';
 import { CALL, withAttempts } from '../../../replication/sessions/attempts.ts';
 import { isWorthRepeating } from '../../../replication/sessions/retrying-call.ts';
@@ -57,7 +57,7 @@ export function toStoreClient(
   const { roomBytes } = client as WithPayloadLimit;
   const access: StoreAccess = {
     roomBytes,
-    clock: checkClock(clock),
+    clock: clock ?? systemClock,
     retrySignal: (client as WithRouteSignal).retrySignal,
     with: (settings) => client.with(settings),
     watch: (watch, signal) =>
@@ -83,7 +83,7 @@ async function fetchPage(
   options: Pick<ClientSettings, 'clock' | 'random'>,
   signal: AbortSignal | undefined,
 ): Promise<ChangesPage> {
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   const retries = { ...BACKOFF, clock, random: options.random ?? systemRandom, retrySignal: client.retrySignal };
   let deadline: number | undefined;
   const page = await withAttempts((attempts) => {

@@ -4,7 +4,7 @@
  */
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { withTimeout } from '../../../base/waiting/index.ts';
 import { NotLeaderError } from '../../../replication/log/log-errors.ts';
 import { capacityOf } from '../../../replication/state/capacity.ts';
@@ -156,7 +156,7 @@ export async function serveStore<Node extends ReplicaNode>(
   heapHeadroom?: HeapHeadroom,
 ): Promise<ServedStore<Node>> {
   const { random, group = GROUP } = options;
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   const limit = new SizeLimit(checkMaxBytes(options), options, heapHeadroom);
   const report = reporter(options, 'the leader of the store failed to expire leases or to compact its history');
   let service: StoreService | null = null;

@@ -4,7 +4,7 @@
  */
 import { toBinary } from '../../../base/core/binary-text.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkList, checkOptionKeys } from '../../../base/core/options.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { logOptionsOf } from '../background.ts';
 import { checkKey, checkPrefix, checkRevision, checkSession, checkValue } from '../checks.ts';
@@ -68,7 +68,7 @@ export async function transact(
   options: CallOptions = {},
 ): Promise<TransactionOutcome> {
   const access = accessOf(store);
-  const { if: conditions = [], then, else: otherwise = [] } = checkOptions('transaction', transaction);
+  const { if: conditions = [], then, else: otherwise = [] } = transaction;
   checkOptionKeys('a transaction', transaction, 'if then else', logOptionsOf(store));
   const answer = access.with({ signal: signalOf('transact', options, logOptionsOf(store)) }).transact({
     compare: checkList('if', conditions, 'conditions').map((condition) => toComparison(store, condition)),

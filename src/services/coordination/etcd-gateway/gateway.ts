@@ -3,7 +3,7 @@
  * to etcd's format.
  */
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { decoder } from '../../../base/core/utf8.ts';
 import { linkAbort } from '../../../base/waiting/index.ts';
 import { hostOf } from '../../../traffic/http/cross-site.ts';
@@ -53,7 +53,7 @@ const MAX_WATCH_REQUESTS = 1000;
  * @throws QuorateError with code `not-supported` if the store is not an embedded store
  */
 export function etcdGateway(store: CoordinationStore, options: GatewayOptions = {}): GatewayHandler {
-  checkOptionKeys('etcdGateway', checkOptions('options', options), 'hosts token');
+  checkOptionKeys('etcdGateway', options, 'hosts token');
   const guard = new RequestGuard(options);
   const calls = new EtcdCalls(store);
   return jsonGateway({ calls, guard, methods: etcdMethods(calls, guard) });

@@ -1,7 +1,7 @@
 import { isLoopback, type HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId } from '../../../base/core/node-id.ts';
-import { checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type ReportOptions } from '../../../base/core/report.ts';
 import { checkListen } from '../../../io/transport/tcp/address.ts';
 import type { ReplicaNode } from '../../../replication/state/replica.ts';
@@ -107,7 +107,6 @@ const CLOSE_MS = 3000;
  *   `unknown-option` if an option name is misspelt
  */
 export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: EtcdServerOptions): Promise<EtcdServer> {
-  checkOptions('options', options, 'an object with listen');
   const { tls, cluster = 'quorate' } = checkOptionKeys(
     'openEtcdServer',
     options,

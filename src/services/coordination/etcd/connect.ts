@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { checkUser } from '../checks.ts';
 import type { Fetch } from '../requests/fetch.ts';
 import { checkHttpOptions } from '../requests/settings.ts';
@@ -34,7 +34,6 @@ export interface EtcdOptions extends ServerStoreOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized` or `wrong-server`
  */
 export async function connectEtcd(options: EtcdOptions = {}): Promise<CoordinationStore> {
-  checkOptions('options', options);
   checkOptionKeys('connectEtcd', options, `endpoints username password prefix fetch lazyConnect ${SERVER_KEYS}`);
   const engine = new EtcdEngine({
     ...checkHttpOptions(options, '127.0.0.1:2379'),

@@ -1,6 +1,6 @@
 import type * as Transport from '@nats-io/transport-node';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { warn } from '../../../base/core/report.ts';
 import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.ts';
 import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.ts';
@@ -75,7 +75,7 @@ export const ACCESS_KEYS = 'servers username password token credentials nkey';
  *   `not-supported` for a bucket whose settings would lose keys
  */
 export async function connectNats(options: NatsOptions): Promise<CoordinationStore> {
-  const { servers, bucket = 'quorate', replicas = 1, pollMs = 1000 } = checkOptions('options', options);
+  const { servers, bucket = 'quorate', replicas = 1, pollMs = 1000 } = options;
   checkOptionKeys('connectNats', options, `${ACCESS_KEYS} bucket replicas pollMs lazyConnect ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   checkServers(servers);

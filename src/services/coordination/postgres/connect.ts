@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkServerOptions } from '../../../io/client/settings.ts';
 import { checkUrl } from '../../../io/client/url.ts';
 import type { Connections } from '../../../io/sql/table-access.ts';
@@ -82,7 +82,7 @@ async function openWithPool(
   options: PostgresOptions,
   openPool: (settings: Omit<PoolOptions, 'url'>) => Promise<Pool>,
 ): Promise<CoordinationStore> {
-  const { schema = 'quorate', maxConnections = 4 } = checkOptions('options', options);
+  const { schema = 'quorate', maxConnections = 4 } = options;
   checkOptionKeys(
     'connectPostgres',
     options,

@@ -1,6 +1,5 @@
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkFunction } from '../../../base/core/options.ts';
 import type { Report } from '../../../base/core/report.ts';
 import { sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.ts';
 import { DRAIN_MS } from '../../../base/waiting/work.ts';
@@ -77,7 +76,6 @@ export class Election {
    * released; QuorateError for a failure that waiting cannot fix, such as a wrong password
    */
   async run(work: (grant: Grant) => unknown, options: CallOptions = {}): Promise<void> {
-    checkFunction('work', work);
     const { store, logging } = this.#queue;
     const callerSignal = signalOf('run', options, logging);
     const { draining, closed } = closingOf(store);

@@ -3,7 +3,7 @@
  * updates, as after a restore from backup, it can skip ahead so that ids do not repeat.
  */
 import { describeValue, MalformedError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
 import { unlessAborted, holdProcessUntil } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
@@ -104,7 +104,7 @@ export class IdBlocks {
    * @throws QuorateError with code `no-fencing` for `first` without `unsafe`, on an engine that may lose writes
    */
   constructor(store: CoordinationStore, name: string, options: IdBlocksOptions = {}) {
-    const { size = 1000, first = 1, unsafe = false } = checkOptions('options', options);
+    const { size = 1000, first = 1, unsafe = false } = options;
     checkOptionKeys('IdBlocks', options, 'size first unsafe log');
     this.#store = store;
     this.#key = `ids/${checkName(name)}`;

@@ -1,6 +1,6 @@
 import { OverloadedError } from '../../../base/core/errors.ts';
 import { asRefusal } from '../../../base/core/interruption.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
 import { type LogOptions, type Report } from '../../../base/core/report.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
@@ -63,7 +63,7 @@ export class NodeNumbers {
    * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, name: string, options: NodeNumbersOptions = {}) {
-    const { count = 1024, ttlMs = 15_000, owner = '', unsafe = false } = checkOptions('options', options);
+    const { count = 1024, ttlMs = 15_000, owner = '', unsafe = false } = options;
     checkOptionKeys('NodeNumbers', options, 'count ttlMs owner unsafe onError log');
     requireFencing(store, unsafe);
     this.#store = store;

@@ -1,6 +1,6 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { asRefusal } from '../../../base/core/interruption.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { holdProcess, observeOrigin } from '../../../base/waiting/index.ts';
 import { logOptionsOf, createStoreReporter } from '../background.ts';
@@ -43,7 +43,7 @@ export interface OwnerOptions extends ReportOptions {
  * @throws InvalidOptionError; QuorateError with code `unknown-option`
  */
 export function checkOwnerOptions(call: string, options: OwnerOptions = {}): OwnerOptions {
-  return checkOptionKeys(call, checkOptions('options', options), 'ttlMs owner unsafe onError log');
+  return checkOptionKeys(call, options, 'ttlMs owner unsafe onError log');
 }
 
 /** The holder of a lock, or the leader of an election. */

@@ -1,7 +1,7 @@
 import { PeerWaits } from '../../../traffic/members/peer-waits.ts';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import type { LogOptions, Report } from '../../../base/core/report.ts';
 import {
   linkAbort,
@@ -103,7 +103,7 @@ export class Registration implements AsyncDisposable {
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
    */
   async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
-    const { signal } = checkOptionKeys('update', checkOptions('options', options), 'signal', this.#options);
+    const { signal } = checkOptionKeys('update', options, 'signal', this.#options);
     throwIfInterrupted(this.#shutdown.signal);
     const instance = checkOwnInstance({ ...this.#instance, ...changes }, this.#options);
     checkValue(this.#store, JSON.stringify(instance));

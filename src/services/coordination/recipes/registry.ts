@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -53,7 +53,7 @@ export class Registry implements ServiceRegistry {
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, options: RegistryOptions = {}) {
-    const { ttlMs = 15_000 } = checkOptionKeys('Registry', checkOptions('options', options), 'ttlMs onError log');
+    const { ttlMs = 15_000 } = checkOptionKeys('Registry', options, 'ttlMs onError log');
     const candidate = Object(store) as Partial<CoordinationStore>;
     if (candidate.list === undefined && candidate.watch === undefined && candidate.openSession === undefined)
       throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
@@ -100,12 +100,7 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   endpoints(service: string, options: RegistryEndpointsOptions = {}): EndpointSource {
-    const { graceMs = 15_000 } = checkOptionKeys(
-      'endpoints',
-      checkOptions('options', options),
-      'signal graceMs',
-      this.#logging,
-    );
+    const { graceMs = 15_000 } = checkOptionKeys('endpoints', options, 'signal graceMs', this.#logging);
     checkNumber('graceMs', graceMs, { min: 0, integer: false });
     const prefix = prefixOf(service);
     const settings = { clock: this.#store.clock, graceMs, signal: checkSignal(options.signal) };

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkRecord } from '../../../base/core/options.ts';
 import type { LogOptions } from '../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -42,7 +42,7 @@ const WILDCARD_ADDRESS = /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/;
  * @throws InvalidOptionError
  */
 export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = {}): RegisteredInstance {
-  const fields: ServiceInstance & { readonly isDraining?: boolean } = checkOptions('instance', instance);
+  const fields: ServiceInstance & { readonly isDraining?: boolean } = instance;
   checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining', owner);
   const checked = checkInstance(instance);
   if (WILDCARD_ADDRESS.test(checked.address))
@@ -56,7 +56,7 @@ export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = 
 
 /** Validates the fields of an instance, and returns a copy without unknown fields. @throws InvalidOptionError */
 function checkInstance(instance: ServiceInstance & { readonly isDraining?: boolean }): RegisteredInstance {
-  const { address, weight, zone, version, metadata, isDraining = false } = checkOptions('instance', instance);
+  const { address, weight, zone, version, metadata, isDraining = false } = instance;
   checkText('address', address, NAME_PATTERN, 'a name of 1 to 512 printable ASCII characters, such as 10.0.0.7:80');
   if (weight !== undefined) checkNumber('weight', weight, { min: 0, integer: false });
   if (zone !== undefined) checkText('zone', zone, NAME_PATTERN, 'a name of 1 to 512 printable ASCII characters');
@@ -68,7 +68,7 @@ function checkInstance(instance: ServiceInstance & { readonly isDraining?: boole
   return {
     address,
     ...(Object.fromEntries(options) as Partial<ServiceInstance>),
-    isDraining: checkBoolean('isDraining', isDraining),
+    isDraining,
   };
 }
 

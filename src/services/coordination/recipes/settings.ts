@@ -3,7 +3,7 @@ import { stringifyStored, withDatesAsStrings } from '../../../base/codec/stored-
 import { copyData } from '../../../base/core/copy-data.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { isCount } from '../../../base/core/parsing.ts';
 import { warnerOf, type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.ts';
@@ -116,7 +116,7 @@ export class Settings<Value> {
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, options: SettingsOptions<Value>) {
-    const { historyLimit = 20, cacheAfterMs = 2000, cache } = checkOptions('options', options);
+    const { historyLimit = 20, cacheAfterMs = 2000, cache } = options;
     checkOptionKeys('Settings', options, 'initial check historyLimit cache cacheAfterMs onError log');
     this.#store = store;
     this.#owner = { what: `the settings ${name}`, log: options.log ?? logOf(store) };
@@ -219,7 +219,7 @@ export class Settings<Value> {
    * @throws whatever `check` throws; QuorateError with code `conflict` when `ifVersion` is not the current version
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
-    const { signal } = checkOptionKeys('set', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
+    const { signal } = checkOptionKeys('set', options, SET_OPTION_KEYS, this.#owner);
     const { checked, stored } = checkForStorage(copyData(value), this.#check);
     const isTyped = !this.#hasCheck || !isRestored(stored, checked, this.#check);
     const dated = copyAsStored('value', stored, isTyped);
@@ -303,7 +303,7 @@ export class Settings<Value> {
    */
   async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     checkNumber('version', version, { min: 0 });
-    const { signal } = checkOptionKeys('rollback', checkOptions('options', options), SET_OPTION_KEYS, this.#owner);
+    const { signal } = checkOptionKeys('rollback', options, SET_OPTION_KEYS, this.#owner);
     const setOptions = { note: `rollback to version ${version}`, ...pickOptions(options, SET_OPTION_KEYS) };
     if (version === 0) return this.set(this.#initial, setOptions);
     // Store the old value unchanged, since `check` may strip the fields of a newer release.

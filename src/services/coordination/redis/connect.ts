@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { warn } from '../../../base/core/report.ts';
 import { checkServerOptions } from '../../../io/client/settings.ts';
 import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess } from '../../../io/redis/address.ts';
@@ -47,7 +47,7 @@ export interface RedisOptions extends RedisAccess, ServerStoreOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectRedis(options: RedisOptions): Promise<CoordinationStore> {
-  const { url, keyPrefix = 'quorate:', pollMs = 1000 } = checkOptions('options', options);
+  const { url, keyPrefix = 'quorate:', pollMs = 1000 } = options;
   checkOptionKeys('connectRedis', options, `${ACCESS_KEYS} keyPrefix pollMs lazyConnect ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import type { Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
@@ -51,7 +51,7 @@ export interface SqlStore extends CoordinationStore {
  */
 export function sqlStore(options: SqlStoreOptions): SqlStore {
   const keys = `database prefix pollMs callTimeoutMs clock ${STORE_KEYS}`;
-  checkOptionKeys('sqlStore', checkOptions('options', options, 'an object with database'), keys);
+  checkOptionKeys('sqlStore', options, keys);
   const { database, prefix = 'quorate_store' } = options;
   const target: StoreTarget = {
     opener: 'sqlStore',
@@ -76,7 +76,7 @@ export function sqlStoreOn(
   const { prefix, pollMs, callTimeoutMs } = options;
   const engine = new SqlStoreEngine(connections, {
     prefix,
-    clock: checkClock(options.clock),
+    clock: options.clock ?? systemClock,
     report: reporter(options, 'the store has lost data'),
     ...(aroundCreation && { aroundCreation }),
     ...(pollMs !== undefined && { pollMs: checkNumber('pollMs', pollMs, { min: 1 }) }),

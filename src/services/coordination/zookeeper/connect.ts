@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { checkServerOptions } from '../../../io/client/settings.ts';
 import { checkUser } from '../checks.ts';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.ts';
@@ -30,7 +30,7 @@ export interface ZooKeeperOptions extends ServerStoreOptions {
  * @throws QuorateError with code `timeout` (no server answers), `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectZooKeeper(options: ZooKeeperOptions = {}): Promise<CoordinationStore> {
-  const { servers = '127.0.0.1:2181', root = '/quorate' } = checkOptions('options', options);
+  const { servers = '127.0.0.1:2181', root = '/quorate' } = options;
   checkOptionKeys('connectZooKeeper', options, `servers root username password lazyConnect ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
   const engine = new ZooKeeperEngine({

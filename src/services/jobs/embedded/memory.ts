@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { WakeablePause } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { unwrapResult } from '../../../replication/state/call-result.ts';
@@ -20,8 +20,8 @@ import { jobsState, type JobsLimits, type JobsState } from './state.ts';
  * @throws InvalidOptionError
  */
 export function memoryJobs(options: JobsOptions & JobsLimits = {}): Jobs {
-  checkOptionKeys('memoryJobs', checkOptions('options', options), `${LINK_KEYS} maxBytes`);
-  const clock = checkClock(options.clock);
+  checkOptionKeys('memoryJobs', options, `${LINK_KEYS} maxBytes`);
+  const clock = options.clock ?? systemClock;
   const access = new MemoryAccess(jobsState(pickOptions(options, 'maxBytes')), clock);
   return new Jobs(new EmbeddedEngine(access, clock), pickOptions(options, LINK_KEYS));
 }

@@ -1,5 +1,5 @@
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import {
   CLIENT_KEYS,
   openClient,
@@ -48,7 +48,7 @@ export interface ClientJobs<Cluster = ClusterCalls> extends Jobs {
  * @throws whatever `openReplica` throws
  */
 export async function openJobsReplica(options: JobsReplicaOptions): Promise<MemberJobs> {
-  checkOptionKeys('openJobsReplica', checkOptions('options', options), `${REPLICA_KEYS} ${LINK_KEYS} maxBytes`);
+  checkOptionKeys('openJobsReplica', options, `${REPLICA_KEYS} ${LINK_KEYS} maxBytes`);
   const replicaOptions = pickOptions(options, REPLICA_KEYS);
   return openMemberJobs(options, (state) => openReplica({ group: GROUP, ...replicaOptions, state }));
 }
@@ -61,7 +61,7 @@ export async function openJobsReplica(options: JobsReplicaOptions): Promise<Memb
  */
 export function openJobsClient(options: JobsClientOptions): ClientJobs {
   const keys = `${CLIENT_KEYS} transport members` as const;
-  checkOptionKeys('openJobsClient', checkOptions('options', options), `${keys} ${LINK_KEYS}`);
+  checkOptionKeys('openJobsClient', options, `${keys} ${LINK_KEYS}`);
   const client = openClient({ group: GROUP, ...pickOptions(options, keys), state: jobsState() });
   return clientJobs(client, pickClusterCalls(client), options);
 }
@@ -71,7 +71,7 @@ export async function openMemberJobs(
   options: JobsOptions & JobsLimits,
   open: (state: JobsState) => Promise<Replica<JobsState>>,
 ): Promise<MemberJobs> {
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   let electedAt = clock.now();
   const state = jobsState({ ...pickOptions(options, 'maxBytes'), msSinceElection: () => clock.now() - electedAt });
   const replica = await open({ ...state, part: 'jobs' });
@@ -103,7 +103,7 @@ export function clientJobs<Cluster>(
   cluster: Cluster,
   options: JobsOptions,
 ): ClientJobs<Cluster> {
-  const engine = new EmbeddedEngine(client, checkClock(options.clock), options.random);
+  const engine = new EmbeddedEngine(client, options.clock ?? systemClock, options.random);
   try {
     return Object.assign(new Jobs(engine, pickOptions(options, LINK_KEYS)), { cluster });
   } catch (error) {

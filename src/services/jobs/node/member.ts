@@ -1,4 +1,4 @@
-import { checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
@@ -52,7 +52,7 @@ export interface ConnectJobsOptions extends Omit<ConnectOptions, 'state'>, JobsO
  * @throws whatever `openMember` from `quorate/state/node` throws
  */
 export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobsOptions>): Promise<MemberJobs> {
-  checkOptionKeys('openJobs', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} maxBytes`);
+  checkOptionKeys('openJobs', options, `${MEMBER_KEYS} ${LINK_KEYS} maxBytes`);
   const memberOptions = { group: GROUP, ...pickMemberOptions(options), stopOnSignals: false };
   const limited = { ...options, maxBytes: options.maxBytes ?? defaultMaxBytes() };
   return closeOnSignals(await openMemberJobs(limited, (state) => openMember({ ...memberOptions, state })), options);
@@ -65,7 +65,7 @@ export async function openJobs(options: OpenJobsOptions | InStatefulSet<OpenJobs
  * @throws whatever `connect` from `quorate/state/node` throws
  */
 export async function connectJobs(options: ConnectJobsOptions): Promise<ClientJobs<ClusterCalls & BackupCall>> {
-  checkOptionKeys('connectJobs', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
+  checkOptionKeys('connectJobs', options, `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: jobsState() });
   const cluster = { ...pickClusterCalls(client), backUp: client.backUp.bind(client) };
   return closeOnSignals(clientJobs(client, cluster, options), options);

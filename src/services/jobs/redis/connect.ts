@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { warn } from '../../../base/core/report.ts';
 import type { EngineTlsOptions } from '../../../io/client/tls.ts';
 import type { RedisAccess } from '../../../io/redis/address.ts';
@@ -49,7 +49,7 @@ export interface RedisJobsOptions extends RedisAccess, JobsOptions {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectRedisJobs(options: RedisJobsOptions): Promise<Jobs> {
-  checkOptionKeys('connectRedisJobs', checkOptions('options', options), `${SCRIPT_OPTION_KEYS} ${LINK_KEYS}`);
+  checkOptionKeys('connectRedisJobs', options, `${SCRIPT_OPTION_KEYS} ${LINK_KEYS}`);
   const settings = checkScriptOptions(options);
   const engine = new RedisJobEngine(await loadRedis('jobs on Redis'), settings);
   try {

@@ -4,7 +4,7 @@
  */
 import { evictOldest } from '../../../base/collections/evict.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { reporter, warn } from '../../../base/core/report.ts';
@@ -125,7 +125,6 @@ export class QueueSchedules {
   /** See `Queue.schedule`. */
   async define(name: string, options: ScheduleDefinition & CallOptions): Promise<RunningSchedule> {
     checkName('the name of the schedule', name);
-    checkOptions('definition', options, 'an object with cron or everyMs');
     refuseUnknownKeys('a schedule', options, `${DEFINITION_KEYS} signal`);
     const signal = checkSignal(options.signal);
     const { engine } = this.#link;

@@ -4,7 +4,7 @@
  */
 import { checkStorable } from '../../../base/codec/stored-json.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
@@ -83,8 +83,7 @@ export async function openSchedule<Input = undefined>(
 ): Promise<RunningStoreSchedule<Input>> {
   if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
-  checkOptionKeys('openSchedule', checkOptions('options', options), `${RUN_KEYS} signal`);
-  checkOptions('definition', definition, 'an object with cron or everyMs');
+  checkOptionKeys('openSchedule', options, `${RUN_KEYS} signal`);
   refuseUnknownKeys('a schedule', definition, DEFINITION_KEYS);
   const [{ clock }, key] = [store, keyOf(checkName('the name of the schedule', name))];
   const logging = { log: options.log ?? logOf(store) };

@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import type { EngineTlsOptions } from '../../../io/client/tls.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
 import { openWithPool } from '../../engine-client/postgres.ts';
@@ -34,10 +34,6 @@ export interface PostgresJobsOptions extends Omit<SqlJobsOptions, 'database'> {
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectPostgresJobs(options: PostgresJobsOptions): Promise<SqlJobs> {
-  checkOptionKeys(
-    'connectPostgresJobs',
-    checkOptions('options', options, 'an object with url'),
-    `url tls maxConnections prefix ${LINK_KEYS}`,
-  );
+  checkOptionKeys('connectPostgresJobs', options, `url tls maxConnections prefix ${LINK_KEYS}`);
   return openWithPool('connectPostgresJobs', options, (connections) => new SqlJobs(connections, options));
 }

@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { borrowConnections, type Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
@@ -110,10 +110,6 @@ export class SqlJobs extends Jobs {
  * @throws InvalidOptionError
  */
 export function sqlJobs(options: SqlJobsOptions): SqlJobs {
-  checkOptionKeys(
-    'sqlJobs',
-    checkOptions('options', options, 'an object with database'),
-    `database prefix ${LINK_KEYS}`,
-  );
+  checkOptionKeys('sqlJobs', options, `database prefix ${LINK_KEYS}`);
   return new SqlJobs(borrowConnections(checkDatabase(options.database), options), options);
 }

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { backOffUntilWoken, retryTemporary, writeObserved } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -76,7 +76,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     const { random = systemRandom, callTimeoutMs = 30_000 } = options;
     this.#access = access;
     this.roomBytes = access.roomBytes;
-    this.#retries = { ...BACK_OFF, clock: checkClock(options.clock), random, retrySignal: access.retrySignal };
+    this.#retries = { ...BACK_OFF, clock: options.clock ?? systemClock, random, retrySignal: access.retrySignal };
     this.#callTimeoutMs = callTimeoutMs;
     this.groups = storeGroups(access.store);
   }

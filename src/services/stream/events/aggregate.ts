@@ -2,7 +2,7 @@ import { parseStored } from '../../../base/codec/stored-json.ts';
 import { rememberData } from '../../../base/core/copy-data.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { StandardSchema } from '../../../base/core/standard-schema.ts';
 import { backOffMs, checkSignal, KeyedMutex, sleep, withTimeout } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -149,14 +149,13 @@ export class Aggregate<State, Command, Written, Event = Written> {
     options: AggregateOptions<State, Command, NoInfer<Written>, NoInfer<Event>>,
   ) {
     const { appender, schema } = partsOf(stream);
-    checkOptions('options', options, 'an object with initial, decide and evolve');
     checkOptionKeys('Aggregate', options, 'initial decide evolve maxAttempts cacheBytes snapshots');
     const { maxAttempts = 20, cacheBytes = 16 * 1024 ** 2 } = options;
     const { log } = appender;
     this.#stream = stream;
     this.#log = log;
     this.#schema = schema;
-    this.#decide = checkFunction('decide', options.decide);
+    this.#decide = options.decide;
     this.#maxAttempts = checkNumber('maxAttempts', maxAttempts, { min: 1 });
     this.#snapshots = new Snapshots(log, options.snapshots, cacheBytes, () => options.initial());
     this.#histories = new Histories(log, schema, this.#snapshots, options);
@@ -177,7 +176,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
    */
   load(key: string, options?: CallOptions): Promise<AggregateState<State>>;
   async load(key: string, options: InTransaction = {}): Promise<AggregateState<State, Position | null>> {
-    checkOptionKeys('load', checkOptions('options', options), 'query signal', this.#log.link.reporting);
+    checkOptionKeys('load', options, 'query signal', this.#log.link.reporting);
     const call = { signal: checkSignal(options.signal), query: queryOf(this.#log, options) };
     const { state, version, position } = await this.#histories.read(checkLabel('key', key), call);
     return { state, version, position };
@@ -210,12 +209,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
       id,
       expected,
       headers: userHeaders = {},
-    } = checkOptionKeys(
-      'execute',
-      checkOptions('options', options),
-      'id expected headers query signal',
-      this.#log.link.reporting,
-    );
+    } = checkOptionKeys('execute', options, 'id expected headers query signal', this.#log.link.reporting);
     const headers = checkHeaders(userHeaders);
     if (COMMAND_ID in headers)
       throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; use the option id instead');
@@ -238,7 +232,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     if (!caps.transactions)
       throw new QuorateError('not-supported', `${name} cannot append in your transaction; leave out query`);
     // Bypass the per-key queue: the running command may be waiting for a lock that this transaction holds.
-    return { ...(await this.#execute({ ...call, query: checkFunction('query', options.query) })), position: null };
+    return { ...(await this.#execute({ ...call, query: options.query })), position: null };
   }
 
   /**

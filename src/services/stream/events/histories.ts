@@ -1,6 +1,5 @@
 /** Loads the state of an event-sourced aggregate by replaying a key's events on top of its latest snapshot. */
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkFunction } from '../../../base/core/options.ts';
 import type { StandardSchema } from '../../../base/core/standard-schema.ts';
 import type { DriverQuery } from '../../../io/sql/query.ts';
 import { afterCommit } from '../../../io/sql/statements.ts';
@@ -51,8 +50,8 @@ export class Histories<State, Event> {
     this.#schema = schema;
     this.#snapshots = snapshots;
     this.#reducer = {
-      initial: checkedInitial(log, checkFunction('initial', reducer.initial, 'a function that makes the first state')),
-      evolve: checkFunction('evolve', reducer.evolve),
+      initial: checkedInitial(log, reducer.initial),
+      evolve: reducer.evolve,
     };
   }
 

@@ -1,5 +1,5 @@
 import { ClosedError } from '../../../base/core/errors.ts';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { checkSync } from '../../../base/core/callback-results.ts';
 import { reporter, createWarnOnce, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import type { StandardSchema } from '../../../base/core/standard-schema.ts';
@@ -42,10 +42,7 @@ export async function openMemoryProjection<State, Written, Event>(
 ): Promise<MemoryProjection<State>> {
   const parts = partsOf(stream);
   const { log } = parts.appender;
-  checkOptions('options', options, 'an object with initial and evolve');
   checkOptionKeys('openMemoryProjection', options, 'initial evolve signal onError log');
-  checkFunction('initial', options.initial, 'a function that makes the first state');
-  checkFunction('evolve', options.evolve);
   const [opened, start] = await log.link.call(checkSignal(options.signal), (signal) =>
     log.use(signal, async (opened) => [opened, await log.resolveOffsets(opened.info, 'start', signal)] as const),
   );

@@ -1,5 +1,5 @@
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
@@ -122,10 +122,7 @@ export class Projection<Written = unknown, Event = Written> {
     this.name = name;
     this.#stream = stream;
     this.#versions = new ProjectionVersions(this.#log.link, name);
-    this.#table = createPositionTable(
-      checkOptionKeys('Projection', checkOptions('options', options), 'database table'),
-      this.#log.link.engine,
-    );
+    this.#table = createPositionTable(checkOptionKeys('Projection', options, 'database table'), this.#log.link.engine);
   }
 
   /**
@@ -158,11 +155,7 @@ export class Projection<Written = unknown, Event = Written> {
     const group = this.#groupNameOf(version);
     const keys =
       'concurrency backoffMs maxBackoffMs timeoutMs maxStuckMs ttlMs drainMs id database table maxLagMs signal onError log';
-    const {
-      maxLagMs = 5000,
-      signal,
-      ...rest
-    } = checkOptionKeys('run', checkOptions('options', options), keys, this.#log.link.reporting);
+    const { maxLagMs = 5000, signal, ...rest } = checkOptionKeys('run', options, keys, this.#log.link.reporting);
     checkNumber('maxLagMs', maxLagMs, { min: 500, max: Infinity, integer: false });
     checkHandler('handler', handler);
     if (this.#table !== undefined && options.database === undefined)

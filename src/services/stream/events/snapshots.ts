@@ -1,6 +1,6 @@
 import { crc32 } from '../../../base/core/crc32.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
 import { encoder } from '../../../base/core/utf8.ts';
 import { withAnySignal, withTimeout } from '../../../base/waiting/index.ts';
@@ -263,11 +263,9 @@ function checksumOf(text: string): number {
 }
 
 function checkSnapshotOptions(options: SnapshotOptions): Required<SnapshotOptions> {
-  checkOptions('snapshots', options, 'an object with store and schemaVersion');
   checkOptionKeys('snapshots', options, 'store schemaVersion every timeoutMs');
   const { store, schemaVersion, every = 100, timeoutMs = 1000 } = options;
-  for (const method of ['get', 'set', 'delete'] as const)
-    checkFunction(`snapshots.store.${method}`, (Object(store) as Record<string, () => unknown>)[method]!);
+  for (const method of ['get', 'set', 'delete'] as const) (Object(store) as Record<string, () => unknown>)[method]!;
   return {
     store,
     schemaVersion: checkNumber('snapshots.schemaVersion', schemaVersion, { min: 1 }),

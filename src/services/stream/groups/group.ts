@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { hashKey128 } from '../../../base/hashing/key.ts';
@@ -179,12 +179,7 @@ export class Group<Data = unknown> {
    * handles them again.
    */
   async deadLetters(options: DeadLettersOptions = {}): Promise<readonly DeadLetter<Data>[]> {
-    const { limit = 100 } = checkOptionKeys(
-      'deadLetters',
-      checkOptions('options', options),
-      'limit signal',
-      this.#log.link.reporting,
-    );
+    const { limit = 100 } = checkOptionKeys('deadLetters', options, 'limit signal', this.#log.link.reporting);
     checkNumber('limit', limit, { min: 1, max: MAX_RECORDS });
     const dead = await findDeadRange(this.#deadLog, this.name, options.signal);
     if (dead === undefined || dead.count === 0) return [];
@@ -307,12 +302,7 @@ export function withWaitOptions<Result>(
   action: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const { call, options, defaultTimeoutMs, subject } = wait;
-  const { timeoutMs = defaultTimeoutMs } = checkOptionKeys(
-    call,
-    checkOptions('options', options),
-    'timeoutMs signal',
-    log.link.reporting,
-  );
+  const { timeoutMs = defaultTimeoutMs } = checkOptionKeys(call, options, 'timeoutMs signal', log.link.reporting);
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
   const what = `the wait for ${subject} of the stream ${log.name}`;
   const signal = checkSignal(options.signal);

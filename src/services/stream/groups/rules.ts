@@ -1,7 +1,7 @@
 /** The options of consumers, and their validation into `ConsumerRules`. */
 import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { LogOptions } from '../../../base/core/report.ts';
 import type { BackOff } from '../../../base/waiting/index.ts';
 import { checkMaxStuck } from '../../../base/waiting/runner.ts';
@@ -183,7 +183,7 @@ export function resolveConsumerRules(
 ): ConsumerRules {
   const keys =
     'from concurrency maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs whenTrimmed ttlMs drainMs id database table onError log';
-  checkOptionKeys('consume', checkOptions('options', options), keys);
+  checkOptionKeys('consume', options, keys);
   const {
     from = 'start',
     maxAttempts = 150,

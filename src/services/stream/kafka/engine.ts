@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { after } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { BACK_OFF, LINK_KEYS } from '../../engine-client/link.ts';
@@ -78,7 +78,7 @@ export interface KafkaStreamsOptions extends StreamsOptions {
  * @throws InvalidOptionError
  */
 export function kafkaStreams(options: KafkaStreamsOptions): Streams {
-  checkOptionKeys('kafkaStreams', checkOptions('options', options), `kafka groupIds compression ${LINK_KEYS}`);
+  checkOptionKeys('kafkaStreams', options, `kafka groupIds compression ${LINK_KEYS}`);
   return new Streams(new KafkaStreamEngine(options), pickOptions(options, LINK_KEYS));
 }
 
@@ -109,7 +109,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
   #closing: Promise<void> | undefined;
 
   constructor(options: KafkaStreamsOptions) {
-    const clock = (this.#clock = checkClock(options.clock));
+    const clock = (this.#clock = options.clock ?? systemClock);
     this.#topics = new Topics(internalsOf(options.kafka), clock, new GroupIds(options.groupIds), options);
     const retryOptions = { ...BACK_OFF, clock, random: options.random };
     this.#writer = new Writer(this.#topics, retryOptions, options.compression);

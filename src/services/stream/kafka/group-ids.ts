@@ -1,5 +1,4 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptions } from '../../../base/core/options.ts';
 import { checkLabel } from '../../engine-client/strings.ts';
 import type { StreamInfo } from '../engine.ts';
 
@@ -13,8 +12,7 @@ export class GroupIds {
 
   /** @throws InvalidOptionError */
   constructor(overrides: Readonly<Record<string, string>> = {}) {
-    if (Symbol.iterator in checkOptions('groupIds', overrides))
-      throw new InvalidOptionError('groupIds', overrides, 'a plain object');
+    if (Symbol.iterator in overrides) throw new InvalidOptionError('groupIds', overrides, 'a plain object');
     for (const [pair, id] of Object.entries(overrides)) {
       const option = `groupIds['${pair}']`;
       if (!STREAM_AND_GROUP.test(pair))

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { warn } from '../../../base/core/report.ts';
 import { checkServerOptions } from '../../../io/client/settings.ts';
 import { ACCESS_KEYS, connectNats, openLink, type NatsOptions } from '../../coordination/nats/connect.ts';
@@ -84,7 +84,7 @@ export interface NatsStreamsOptions
  *   `missing-package`
  */
 export async function connectNatsStreams(options: NatsStreamsOptions): Promise<Streams> {
-  const { servers, prefix = 'quorate', replicas = 1 } = checkOptions('options', options);
+  const { servers, prefix = 'quorate', replicas = 1 } = options;
   checkOptionKeys('connectNatsStreams', options, `${ACCESS_KEYS} prefix replicas ${SERVER_KEYS} ${LINK_KEYS}`);
   if (typeof prefix !== 'string' || !/^[\w-]{1,32}$/.test(prefix))
     throw new InvalidOptionError('prefix', prefix, '1 to 32 letters, digits, - and _');

@@ -1,4 +1,4 @@
-import { checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
 import { checkDirectory } from '../../../io/storage/file/options.ts';
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
@@ -66,7 +66,7 @@ export interface ConnectStreamsOptions extends Omit<ConnectOptions, 'state'>, St
 export async function openStreams(
   options: OpenStreamsOptions | InStatefulSet<OpenStreamsOptions>,
 ): Promise<MemberStreams> {
-  checkOptionKeys('openStreams', checkOptions('options', options), `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
+  checkOptionKeys('openStreams', options, `${MEMBER_KEYS} ${LINK_KEYS} ${LIMIT_KEYS}`);
   const files = new DirectoryFiles(checkDirectory('directory', options.directory));
   const memberOptions = { ...pickMemberOptions(options), stopOnSignals: false };
   const streams = await openMemberStreams(options, { files, cryptography: nodeCryptography }, (settings, openNode) =>
@@ -84,7 +84,7 @@ export async function openStreams(
 export async function connectStreams(
   options: ConnectStreamsOptions,
 ): Promise<ClientStreams<ClusterCalls & BackupCall>> {
-  checkOptionKeys('connectStreams', checkOptions('options', options), `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
+  checkOptionKeys('connectStreams', options, `${CONNECT_KEYS} ${LINK_KEYS} stopOnSignals`);
   const client = await connect({ group: GROUP, ...pickOptions(options, CONNECT_KEYS), state: storeState });
   const cluster = { ...pickClusterCalls(client), backUp: client.backUp.bind(client) };
   return closeOnSignals(createClientStreams(client, cluster, options), options);

@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { warn } from '../../../base/core/report.ts';
 import type { EngineTlsOptions } from '../../../io/client/tls.ts';
 import type { RedisAccess } from '../../../io/redis/address.ts';
@@ -65,7 +65,7 @@ const GROUPS_POLL_MS = 1000;
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectRedisStreams(options: RedisStreamsOptions): Promise<Streams> {
-  checkOptionKeys('connectRedisStreams', checkOptions('options', options), `${SCRIPT_OPTION_KEYS} ${LINK_KEYS}`);
+  checkOptionKeys('connectRedisStreams', options, `${SCRIPT_OPTION_KEYS} ${LINK_KEYS}`);
   const settings = checkScriptOptions(options);
   const Redis = await loadRedis('streams on Redis');
   const storeSettings = {

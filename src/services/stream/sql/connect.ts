@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import type { EngineTlsOptions } from '../../../io/client/tls.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
 import { openWithPool } from '../../engine-client/postgres.ts';
@@ -34,10 +34,6 @@ export interface PostgresStreamsOptions extends Omit<SqlStreamsOptions, 'databas
  * @throws QuorateError with code `unavailable`, `timeout`, `unauthorized`, `wrong-server` or `missing-package`
  */
 export async function connectPostgresStreams(options: PostgresStreamsOptions): Promise<SqlStreams> {
-  checkOptionKeys(
-    'connectPostgresStreams',
-    checkOptions('options', options, 'an object with url'),
-    `url tls maxConnections prefix store ${LINK_KEYS}`,
-  );
+  checkOptionKeys('connectPostgresStreams', options, `url tls maxConnections prefix store ${LINK_KEYS}`);
   return openWithPool('connectPostgresStreams', options, (connections) => new SqlStreams(connections, options));
 }

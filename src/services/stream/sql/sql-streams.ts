@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { borrowConnections, type Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
@@ -56,7 +56,7 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
   const prefix = checkTable('prefix', options.prefix ?? 'quorate_stream');
   const ownsStore = store === undefined;
   if (ownsStore) {
-    const engine = new SqlStoreEngine(connections, { prefix, clock: checkClock(options.clock) });
+    const engine = new SqlStoreEngine(connections, { prefix, clock: options.clock ?? systemClock });
     return new SqlStreamEngine(
       connections,
       prefix,
@@ -110,10 +110,6 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
  * @throws InvalidOptionError
  */
 export function sqlStreams(options: SqlStreamsOptions): SqlStreams {
-  checkOptionKeys(
-    'sqlStreams',
-    checkOptions('options', options, 'an object with database'),
-    `database prefix store ${LINK_KEYS}`,
-  );
+  checkOptionKeys('sqlStreams', options, `database prefix store ${LINK_KEYS}`);
   return new SqlStreams(borrowConnections(checkDatabase(options.database), options), options);
 }

@@ -3,7 +3,7 @@
  * lock it. Confirming the branch discards those records; cancelling it restores the rows from them.
  */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { resolveLogOption, type LogOptions } from '../../../base/core/report.ts';
 import type { Database, SqlDialect } from '../../../io/sql/database.ts';
 import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.ts';
@@ -66,7 +66,7 @@ export class AtBranches {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: AtOptions = {}) {
-    checkOptionKeys('AtBranches', checkOptions('options', options), 'table log');
+    checkOptionKeys('AtBranches', options, 'table log');
     const { table = 'quorate_fence', log: logger } = options;
     resolveLogOption(options);
     this.#database = database;
@@ -151,7 +151,6 @@ export class AtBranches {
    * when a rule of the database forbids the undo.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
-    checkFunction('work', work);
     const branch: Required<Branch<Result>> = {
       run: async (context) => this.#run(context, work),
       confirm: (context) => this.#database.transaction((query) => releaseChanges(this.#dialect, query, context)),

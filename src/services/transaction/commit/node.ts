@@ -1,7 +1,7 @@
 import { copyData } from '../../../base/core/copy-data.ts';
 import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkBoolean, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
 import { systemSeed } from '../../../base/core/system.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
@@ -217,7 +217,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       attempt: systemSeed(),
       participants: checkParticipants(participants),
     } as const;
-    const isRetry = checkBoolean('retry', options?.retry ?? false);
+    const isRetry = options?.retry ?? false;
     if (!isRetry && this.#calls.has(transaction)) throw pendingError(transaction);
     const begin = ({ deadline, resolve, reject }: OpenCall<CommitDecision>): void => {
       const key = this.#calls.has(transaction) ? Symbol(transaction) : transaction;

@@ -5,7 +5,7 @@
  */
 import type { Cancel } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { checkSignal, holdProcessUntil, unlessAborted, observeLease } from '../../../base/waiting/index.ts';
 import { StoreCalls } from '../../../base/waiting/store-calls.ts';
@@ -306,7 +306,7 @@ export class Coordinator implements AsyncDisposable {
     this.#requireOpen();
     checkStepName(name, 'an event');
     const { clock } = this.#options;
-    const { id: eventId } = checkOptionKeys('send', checkOptions('options', options), 'id', this.#options);
+    const { id: eventId } = checkOptionKeys('send', options, 'id', this.#options);
     if (eventId !== undefined) checkName('id', eventId);
     const result = encodeInput(value, `the event ${name}`);
     const event =

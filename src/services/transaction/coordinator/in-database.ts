@@ -4,7 +4,7 @@
  */
 import { isInstance } from '../../../base/core/copies.ts';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { handlerTransaction, withinHandlerQuota } from '../../../io/sql/handler-share.ts';
 import type { Query } from '../../../io/sql/query.ts';
@@ -48,9 +48,8 @@ export interface DatabaseWork<Result> {
 export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result>): RecallingBranch<Result> {
   if (!isInstance(fence, BranchFence))
     throw new InvalidOptionError('fence', fence, 'a BranchFence, such as new BranchFence(database)');
-  const { confirm, cancel, alwaysCancel = false } = checkOptions('the work', work, 'an object with run and cancel');
+  const { confirm, cancel, alwaysCancel = false } = work;
   checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');
-  checkFunction('run', work.run);
   const runAndCheck = (context: BranchContext) => async (query: Query) => {
     firstCalls.delete(context); // from now on the fence table may hold a row from this call, so a repeat no longer indicates a reused id
     const result = await work.run(query);

@@ -1,9 +1,9 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkFunction, checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { reporter, type LogOptions, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { checkStore, type TransactionStore } from '../store/store.ts';
 import type { AnySaga } from './saga.ts';
 import { sharedTurn } from './outcome-queue.ts';
@@ -88,7 +88,7 @@ const OPTION_KEYS = 'store maxRunning maxWaiting leaseMs pollMs keepMs onProblem
  * @throws InvalidOptionError
  */
 export function checkCoordinatorOptions(options: CoordinatorOptions): CoordinatorSettings {
-  refuseListedSagas(checkOptions('options', options), 'transactions');
+  refuseListedSagas(options, 'transactions');
   const checked = checkOptionKeys('openCoordinator', options, OPTION_KEYS);
   const { store, random = systemRandom, clock, ...numbers } = checked;
   const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = numbers;
@@ -100,9 +100,9 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
     leaseMs,
     pollMs: Math.min(checkNumber('pollMs', pollMs, { min: 1 }), leaseMs / 4), // the poll loop also renews leases
     keepMs: checkNumber('keepMs', keepMs, { min: 0 }),
-    clock: checkClock(clock),
-    nextTurn: sharedTurn(checkClock(clock)),
-    random: checkFunction('random', random),
+    clock: clock ?? systemClock,
+    nextTurn: sharedTurn(clock ?? systemClock),
+    random,
     report: {
       store: problemReporter(options, 'the store of transactions does not answer'),
       write: problemReporter(options, 'the progress of a transaction was not stored'),
@@ -142,6 +142,5 @@ function problemReporter(options: CoordinatorOptions, event: string): ReportProb
   const { onProblem } = options;
   const report = reporter<[string | null]>(options, event, (id) => (id === null ? {} : { transaction: id }));
   if (!onProblem) return (id, _, error) => report(error, id);
-  checkFunction('onProblem', onProblem);
   return (id, message) => callListeners(() => onProblem({ id, message }));
 }

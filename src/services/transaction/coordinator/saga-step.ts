@@ -1,6 +1,6 @@
 /** Builds the `step` function that a saga receives. It validates each call, and passes it to the saga's execution. */
 import { ClosedError, InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { LogOptions } from '../../../base/core/report.ts';
 import { checkName } from '../../../io/sql/table.ts';
 import type { ChildCall } from './children.ts';
@@ -49,7 +49,7 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
       createStepPromise((call) => {
         checkStepName(name);
         if (!isSaga(definition)) throw new InvalidOptionError('the child', definition, 'created by saga()');
-        const { id, undo } = checkOptionKeys('child', checkOptions('options', options), 'id undo', logging);
+        const { id, undo } = checkOptionKeys('child', options, 'id undo', logging);
         if (id !== undefined) checkName('id', id);
         const child = { definition, id, input: encodeInput(input) };
         host.step(call, name, () => {}, undo === undefined ? {} : { undo }, child);
@@ -57,17 +57,12 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
     sleep: (name: string, ms: number) => createStepPromise((call) => host.wait(call, checkWait('sleep', name, ms))),
     event: (name: string, options: { readonly timeoutMs?: number } = {}) =>
       createStepPromise((call) => {
-        const { timeoutMs = Infinity } = checkOptionKeys(
-          'event',
-          checkOptions('options', options),
-          'timeoutMs',
-          logging,
-        );
+        const { timeoutMs = Infinity } = checkOptionKeys('event', options, 'timeoutMs', logging);
         waitForEvent(call, checkWait('event', name, timeoutMs));
       }),
     select: (options: SagaSelectOptions) =>
       createStepPromise((call) => {
-        checkOptionKeys('select', checkOptions('options', options), 'events timeoutMs untilAgeMs', logging);
+        checkOptionKeys('select', options, 'events timeoutMs untilAgeMs', logging);
         const resolve = (events: unknown): void => call.resolve((events as unknown[])[0] ?? null);
         waitForEvent({ ...call, resolve }, checkSelect(options));
       }),

@@ -1,7 +1,7 @@
 import type { UnlessMethods } from '../../../base/codec/stored-json.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
 import { checkName } from '../../../io/sql/table.ts';
 import type { Branch, BranchContext } from '../branch.ts';
 import { storedName } from '../records.ts';
@@ -282,7 +282,7 @@ export function saga<Input, Result>(
   run: (step: SagaStep<Input>, input: Input) => Result | Promise<Result>,
   options: SagaOptions = {},
 ): Saga<Input, Result> {
-  const checked = checkOptions('options', options);
+  const checked = options;
   checkOptionKeys('saga', checked, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version');
   const { timeoutMs = Infinity, attentionAfter = 10 } = checked;
   const { firstPauseMs = defaultUpTo(100, checked.maxPauseMs), maxPauseMs = Math.max(60_000, firstPauseMs) } = checked;
@@ -291,7 +291,7 @@ export function saga<Input, Result>(
     checkName('name', storedName(name, checkNumber('version', version, { min: 1, max: 1000 })));
   return Object.freeze({
     name: checkName('name', name),
-    run: checkFunction('run', run) as Saga<Input, Result>['run'], // users' tests may call it with a plain Step
+    run: run as Saga<Input, Result>['run'], // users' tests may call it with a plain Step
     options: {
       timeoutMs: timeoutMs === Infinity ? Infinity : checkNumber('timeoutMs', timeoutMs, { min: 1 }),
       firstPauseMs: checkNumber('firstPauseMs', firstPauseMs, { min: 1 }),

@@ -1,5 +1,5 @@
 import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
@@ -73,7 +73,7 @@ export class HeldBranches {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: HeldOptions) {
-    const checked = checkOptions('options', options, 'an object with store');
+    const checked = options;
     checkOptionKeys('HeldBranches', checked, 'store askAfterMs maxHoldMs maxOpen lockTimeoutMs table onError log');
     const { store, maxOpen = 5 } = checked;
     const { askAfterMs = defaultUpTo(8000, checked.maxHoldMs), maxHoldMs = Math.max(60_000, askAfterMs) } = checked;
@@ -124,7 +124,6 @@ export class HeldBranches {
    * and `lock-timeout` if it waits longer than `lockTimeoutMs` for a lock, or is in a deadlock over slots.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
-    checkFunction('work', work);
     const confirm = (context: BranchContext): Promise<void> => this.#end(context, 'commit');
     voters.set(confirm, this.#voter);
     const branch: Required<Branch<Result>> = {

@@ -4,7 +4,7 @@
  */
 import { callListeners } from '../../../base/core/call-listener.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkFunction, checkList, checkNumber } from '../../../base/core/options.ts';
+import { checkList, checkNumber } from '../../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { decideRetry } from '../../../base/waiting/retry-decision.ts';
 import type { MessageTable, StoredMessage } from './message-table.ts';
@@ -48,7 +48,6 @@ export function createFailureHandler(
   const { pausesMs, alarmAfter = 10, onAlarm } = options;
   if (pausesMs !== undefined) checkRetryDelays('pausesMs', pausesMs);
   checkNumber('alarmAfter', alarmAfter, { min: 1 });
-  if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
   const report = failureReporter(table, options, 'is sent again later');
   return async (message, error) => {
     const { backoffMs } = decideRetry(error, message.attempts + 1, { ...BACK_OFF, pausesMs });

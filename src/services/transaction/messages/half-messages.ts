@@ -4,7 +4,7 @@
  */
 import { isInstance } from '../../../base/core/copies.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { observeLease, observeRetry } from '../../../base/waiting/index.ts';
 import type { Query } from '../../../io/sql/query.ts';
@@ -66,7 +66,7 @@ export class HalfMessages {
 
   /** @throws InvalidOptionError */
   constructor(options: HalfMessagesOptions) {
-    const { producer, outbox, fence, checkAfterMs = 6000, onError, log } = checkOptions('options', options);
+    const { producer, outbox, fence, checkAfterMs = 6000, onError, log } = options;
     checkOptionKeys('HalfMessages', options, 'producer outbox fence checkAfterMs onError log');
     if (typeof producer !== 'string' || !/^\w{1,20}$/.test(producer))
       throw new InvalidOptionError('producer', producer, '1 to 20 letters, digits and _');
@@ -114,7 +114,7 @@ export class HalfMessages {
   }
 
   async #send<Result>(message: OutboxMessage, work: (query: Query) => Result | Promise<Result>): Promise<Result> {
-    const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
+    const { key, body, id = randomId() } = message;
     const { clock } = this.#outbox.database;
     const halfMessage = {
       id,
@@ -199,7 +199,7 @@ export class HalfMessages {
    * @throws InvalidOptionError
    */
   check(options: CheckOptions = {}): Relay {
-    checkOptionKeys('check', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS}`, this.#reporting);
+    checkOptionKeys('check', options, `${RELAY_KEYS} ${FAILURE_KEYS}`, this.#reporting);
     const settings = (resolveOnError(options) ?? options.log) ? options : { ...options, ...this.#reporting };
     const work = {
       send: (message: StoredMessage) => this.#check(message),

@@ -1,4 +1,3 @@
-import { checkOptions } from '../../../base/core/options.ts';
 import { trace } from '../../../io/requests/traced.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { withinHandlerQuota } from '../../../io/sql/handler-share.ts';
@@ -97,6 +96,6 @@ export class Inbox {
 }
 
 function operationOf(message: ReceivedMessage): FencedOperation {
-  const { consumer, id } = checkOptions('message', message, 'an object with consumer and id');
+  const { consumer, id } = message;
   return { transaction: checkName('id', id), branch: checkName('consumer', consumer), operation: 'handle' };
 }

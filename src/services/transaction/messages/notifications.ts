@@ -1,7 +1,7 @@
 import { originOf } from '../../../base/core/response.ts';
 import { callListeners } from '../../../base/core/call-listener.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { decideRetry } from '../../../base/waiting/retry-decision.ts';
 import type { Database } from '../../../io/sql/database.ts';
@@ -150,7 +150,7 @@ export class Notifications {
    * @throws QuorateError with code `id-reused` if a notification for another receiver has this id
    */
   async add(query: DriverQuery, notice: NewNotice): Promise<string> {
-    const { to, about, body, id = randomId() } = checkOptions('notice', notice, 'an object with to, about and body');
+    const { to, about, body, id = randomId() } = notice;
     if (typeof to !== 'string' || to === '') throw new InvalidOptionError('to', to, 'a string, such as a URL');
     encodeMessageBody(body); // refuses a body that would be left out
     const text = encodeMessageBody({ to, body });
@@ -169,11 +169,9 @@ export class Notifications {
    */
   relay<Body = unknown>(send: SendNotice<Body>, options: NotificationRelayOptions = {}): Relay {
     checkHandler('send', send, 'a function that sends a notice');
-    const { pausesMs = DEFAULT_RETRY_DELAYS, onAlarm, sign } = checkOptions('options', options);
+    const { pausesMs = DEFAULT_RETRY_DELAYS, onAlarm, sign } = options;
     checkOptionKeys('relay', options, `${RELAY_KEYS} pausesMs sign onAlarm`);
     checkRetryDelays('pausesMs', pausesMs);
-    if (onAlarm !== undefined) checkFunction('onAlarm', onAlarm);
-    if (sign !== undefined) checkFunction('sign', sign);
     const { clock } = this.#table.database;
     const reportPostponed = failureReporter(this.#table, options, 'is sent again later');
     const reportGivenUp = failureReporter(this.#table, options, 'is given up');

@@ -4,7 +4,7 @@
  */
 import { sharedSymbol } from '../../../base/core/copies.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { onAbort } from '../../../base/waiting/index.ts';
 import { trace } from '../../../io/requests/traced.ts';
@@ -118,14 +118,14 @@ export class Outbox {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: OutboxOptions = {}) {
-    const { table = 'quorate_outbox', notify = false, traces = false } = checkOptions('options', options);
+    const { table = 'quorate_outbox', notify = false, traces = false } = options;
     checkOptionKeys('Outbox', options, 'table notify traces');
-    if (checkBoolean('notify', notify) && database.dialect !== 'postgres')
+    if (notify && database.dialect !== 'postgres')
       throw new InvalidOptionError('notify', notify, `false for ${database.dialect}: only PostgreSQL has NOTIFY`);
     this.database = database;
     this.#table = new MessageTable(database, table, 'keys', {
       channel: notify ? 'quorate_outbox' : undefined,
-      traces: checkBoolean('traces', traces),
+      traces,
     });
   }
 
@@ -148,7 +148,7 @@ export class Outbox {
    * @throws InvalidOptionError; QuorateError with code `not-encodable`, `too-large` or `missing-table`
    */
   async add(query: DriverQuery, message: OutboxMessage): Promise<string> {
-    const { key, body, id = randomId() } = checkOptions('message', message, 'an object with key and body');
+    const { key, body, id = randomId() } = message;
     const text = encodeMessageBody(body);
     const traceContext: TracedMessage = { id, name: this.#table.name };
     await trace(traced.outbox, traceContext, () =>
@@ -166,7 +166,7 @@ export class Outbox {
    */
   relay<Body = unknown>(send: SendMessage<Body>, options: OutboxRelayOptions = {}): Relay {
     checkHandler('send', send, 'a function that sends a message');
-    checkOptionKeys('relay', checkOptions('options', options), `${RELAY_KEYS} ${FAILURE_KEYS} maxStuckMs target`);
+    checkOptionKeys('relay', options, `${RELAY_KEYS} ${FAILURE_KEYS} maxStuckMs target`);
     const target = resolveTarget(send, options.target);
     const localRelay = { table: this.#table.name, target };
     const runningRelays = checkLocalRelays(this.database, localRelay);

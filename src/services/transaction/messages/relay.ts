@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../../base/core/clock.ts';
 import { TimeoutError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import {
@@ -157,7 +157,7 @@ export class Relay implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(table: MessageTable, work: RelayWork, options: RelayOptions & { readonly maxStuckMs?: number }) {
-    const { concurrency = 16, timeoutMs = 30_000, pollMs = 1000, ttlMs = 10_000 } = checkOptions('options', options);
+    const { concurrency = 16, timeoutMs = 30_000, pollMs = 1000, ttlMs = 10_000 } = options;
     const { clock } = table.database;
     this.#table = table;
     this.#work = work;

@@ -6,7 +6,7 @@ import {
   MalformedError,
   QuorateError,
 } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asInterruption } from '../../../base/core/interruption.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
@@ -165,7 +165,6 @@ export function consumeRabbitMq<Body = unknown>(
   options: RabbitMqConsumerOptions,
   handler: RabbitMqHandler<Body>,
 ): RunningRabbitMqConsumer {
-  checkFunction('connect', connect, 'a function that opens a connection, such as () => amqp.connect(url)');
   const settings = resolveSettings(options, checkHandler('handler', handler) as RabbitMqHandler);
   const closing = new AbortController();
   let current: Subscription | undefined;
@@ -200,7 +199,7 @@ interface ConsumerSettings extends Required<Omit<RabbitMqConsumerOptions, 'onErr
 }
 
 function resolveSettings(options: RabbitMqConsumerOptions, handler: RabbitMqHandler): ConsumerSettings {
-  const { queue, inbox, consumer = queue } = checkOptions('options', options, 'an object with queue and inbox');
+  const { queue, inbox, consumer = queue } = options;
   const keys = 'queue deadLetters inbox consumer prefetch maxAttempts backoffMs maxBackoffMs drainMs onError log clock';
   checkOptionKeys('consumeRabbitMq', options, keys);
   const { prefetch = 32, maxAttempts = 10, backoffMs = 1000, drainMs = 8000, clock = systemClock } = options;

@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 import type { Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import {
   backOffMs,
@@ -65,8 +65,6 @@ export function toRabbitMq<Body = unknown>(
   connect: ConnectAmqp,
   options: ToRabbitMqOptions<Body>,
 ): RabbitMqTarget<Body> {
-  checkFunction('connect', connect, 'a function that opens a connection, such as () => amqp.connect(url)');
-  checkOptions('options', options, 'an object with queue or exchange');
   checkOptionKeys('toRabbitMq', options, 'queue exchange routingKey timeoutMs clock');
   const { timeoutMs = 10_000, clock = systemClock } = options;
   const { target, exchange, routingKeyOf } = routeOf(options);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { OverloadedError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { checkName } from '../../../io/sql/table.ts';
 import { SortedPages } from '../../../replication/state/collections/sorted-pages.ts';
 import { byPosition, matchesFilter, takePage } from './browse.ts';
@@ -62,10 +62,10 @@ export class MemoryTransactionStore implements TransactionStore {
 
   /** @throws InvalidOptionError */
   constructor(options: MemoryTransactionStoreOptions = {}) {
-    const { maxTransactions = 100_000, clock } = checkOptions('options', options);
+    const { maxTransactions = 100_000, clock } = options;
     checkOptionKeys('MemoryTransactionStore', options, 'maxTransactions clock');
     this.#maxTransactions = checkNumber('maxTransactions', maxTransactions, { min: 1 });
-    this.#clock = checkClock(clock);
+    this.#clock = clock ?? systemClock;
   }
 
   /** Adds a transaction, unless its id already exists. @throws OverloadedError when the store is full: call `clean` */

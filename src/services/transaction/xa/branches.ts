@@ -1,5 +1,5 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { Query } from '../../../io/sql/query.ts';
@@ -109,7 +109,7 @@ export class XaBranches {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: XaOptions) {
-    const checked = checkOptions('options', options, 'an object with coordinator');
+    const checked = options;
     checkOptionKeys('XaBranches', checked, 'coordinator lockTimeoutMs maxKept table');
     const { coordinator, lockTimeoutMs = 3000, maxKept = 4, table = 'quorate_fence' } = checked;
     if (typeof coordinator !== 'string' || !/^[\w-]{16,36}$/.test(coordinator)) {
@@ -143,7 +143,6 @@ export class XaBranches {
    * longer than `lockTimeoutMs` for a lock.
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
-    checkFunction('work', work);
     const { database } = this.#fence;
     const branch: Required<Branch<Result>> = {
       run: async (context) => {
@@ -212,7 +211,7 @@ export class XaBranches {
    * still open
    */
   async settle(branch: BranchId, decision: 'commit' | 'abort', reason: string): Promise<void> {
-    const { transaction, coordinator } = checkOptions('branch', branch, 'a branch from prepared()');
+    const { transaction, coordinator } = branch;
     if (decision !== 'commit' && decision !== 'abort')
       throw new InvalidOptionError('decision', decision, 'commit or abort');
     if (typeof reason !== 'string' || reason.trim() === '')
@@ -258,7 +257,6 @@ export class XaBranches {
    *   `no-permission` if the MySQL user lacks `XA_RECOVER_ADMIN`
    */
   async recover(options: XaRecoveryOptions): Promise<readonly RecoveredBranch[]> {
-    checkOptions('options', options, 'an object with store');
     const { store, olderThanMs = 60_000, orphanAfterMs = 600_000 } = options;
     checkOptionKeys('recover', options, 'store olderThanMs orphanAfterMs');
     checkStore(store);

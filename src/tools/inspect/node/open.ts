@@ -3,7 +3,7 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { formatAddress, isLoopback } from '../../../base/core/address.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptions, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { Lifetime } from '../../../base/waiting/lifetime.ts';
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.ts';
@@ -59,7 +59,7 @@ export async function openInspection(
   parts: Parts | PartsOrEngines | Inspected,
   options: OpenInspectionOptions = {},
 ): Promise<OpenInspection> {
-  checkOptionKeys('openInspection', checkOptions<OpenInspectionOptions & InspectOptions>('options', options), KEYS);
+  checkOptionKeys('openInspection', options, KEYS);
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
   if ((token === undefined || token === false) && !isLoopback(host)) {

@@ -4,7 +4,7 @@
  * the object to collect metrics from.
  */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { workOf, type MetricsTarget } from '../../../base/waiting/work.ts';
 import type { App } from '../../../services/app/app.ts';
 import { partsOf, type AppParts } from '../../../services/app/create-app.ts';
@@ -33,7 +33,7 @@ import { coordinatorGauges, countStore, storeGauges } from './transactions.ts';
 export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options: CountingOptions = {}): Collector {
   const parts = partsOf(app);
   if (parts === undefined) throw new InvalidOptionError('app', app, 'the result of await openApp()');
-  checkOptionKeys('appMetrics', checkOptions('options', options), COUNTING_KEYS);
+  checkOptionKeys('appMetrics', options, COUNTING_KEYS);
   const countingOptions = pickOptions(options, COUNTING_KEYS);
   const { engine, limiters } = parts;
   const { member, store, jobs, streams } = engine;

@@ -1,9 +1,9 @@
 /** Background polling for metrics that need a query to a storage engine, such as the number of jobs in each queue. */
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { reporter, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { checkSignal, sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';
 import { gauge, type Metric } from '../metric.ts';
@@ -45,9 +45,9 @@ export function countInBackground<Counts>(
   { functionName, label, engine, count, minPauseMs }: CountingTask<Counts>,
   options: CountingOptions,
 ): () => (Counts & { readonly ageMs: number }) | null {
-  checkOptionKeys(functionName, checkOptions('options', options), COUNTING_KEYS);
+  checkOptionKeys(functionName, options, COUNTING_KEYS);
   const everyMs = checkNumber('everyMs', options.everyMs ?? 10_000, { min: 1, integer: false });
-  const [clock, signal] = [checkClock(options.clock), checkSignal(options.signal)];
+  const [clock, signal] = [options.clock ?? systemClock, checkSignal(options.signal)];
   const report = reporter(options, `the ${label} on ${engine} cannot be counted, and their metrics are missing`);
   const timeoutOptions = { clock, signal, what: engine, timeoutMs: COUNT_TIMEOUT_MS, letsProcessExit: true };
   let lastCount: { readonly counts: Counts; readonly at: number } | null = null;

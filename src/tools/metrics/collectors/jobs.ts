@@ -1,4 +1,3 @@
-import { checkOptions } from '../../../base/core/options.ts';
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import { FailureCounter } from '../../../services/jobs/failures.ts';
 import type { Jobs } from '../../../services/jobs/jobs.ts';
@@ -25,7 +24,7 @@ const STATES = ['waiting', 'running', 'done', 'dead'] as const;
  * @throws InvalidOptionError
  */
 export function jobMetrics(jobs: Pick<Jobs, 'engine'>, options: CountingOptions = {}): Collector<JobsReading> {
-  const engine = checkOptions('jobs.engine', checkOptions('jobs', jobs, 'a Jobs').engine, 'the engine of a Jobs');
+  const engine = jobs.engine;
   let counters = new Map<string, FailureCounter>();
   const count = async (signal: AbortSignal) => {
     const queues = await examineQueues(engine, signal);

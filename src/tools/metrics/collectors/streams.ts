@@ -1,4 +1,3 @@
-import { checkOptions } from '../../../base/core/options.ts';
 import type { Shards, ShardsStatus } from '../../../services/shards/shards.ts';
 import type { Consumer, ConsumerStatus } from '../../../services/stream/groups/consumer.ts';
 import type { GroupStatus } from '../../../services/stream/groups/group.ts';
@@ -26,8 +25,8 @@ export function streamMetrics(
   streams: Pick<Streams, 'engine'>,
   options: CountingOptions = {},
 ): Collector<StreamsReading> {
-  const { engine } = checkOptions('streams', streams, 'a Streams');
-  const { name } = checkOptions('streams.engine', engine, 'the engine of a Streams');
+  const { engine } = streams;
+  const { name } = engine;
   const count = async (signal: AbortSignal) => ({ streams: await countStreams(engine, signal) });
   return collector<StreamsReading>(
     countInBackground({ functionName: 'streamMetrics', label: 'streams', engine: name, count }, options),

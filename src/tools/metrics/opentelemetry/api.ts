@@ -2,7 +2,6 @@
  * Structural types and checks for `@opentelemetry/api`. The application passes that package in, so this library does
  * not depend on it.
  */
-import { checkOptions } from '../../../base/core/options.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
 
 /** Attributes of OpenTelemetry. */
@@ -62,8 +61,7 @@ export function checkOpenTelemetry(
   signal: 'metrics' | 'trace',
   options: OpenTelemetryOptions = {},
 ): OtelApi {
-  checkOptions('options', options);
-  const api = checkOptions('api', apiPackage, "the package: import * as api from '@opentelemetry/api'") as OtelApi;
+  const api = apiPackage as OtelApi;
   const globalState = (globalThis as Record<symbol, unknown>)[GLOBAL_API_KEY] as
     | Readonly<Record<string, unknown>>
     | undefined;

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { isError, reasonOf } from '../../../base/core/reason.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import {
   recorder,
   whenEnded,
@@ -43,7 +43,7 @@ interface Meter {
  */
 export function callSpans(api: OpenTelemetryApi, options: CallSpansOptions): CommonMiddleware {
   const { side } = checkOptionKeys('callSpans', options, 'side clock log');
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   const { context, metrics, propagation, trace } = checkOpenTelemetry(api, 'trace', options);
   const tracer = trace.getTracer('quorate');
   const meter = metrics.getMeter('quorate') as Meter;

@@ -3,14 +3,7 @@
  * end of a handler, a timer or a write. The `world` is the simulated environment that the processes share.
  */
 import { isQuorateError } from '../../../base/core/errors.ts';
-import {
-  checkBoolean,
-  checkFunction,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  pickOptions,
-} from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { sleepInBackground } from '../../../base/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { RandomFaults, type Fault } from '../state/faults.ts';
@@ -84,14 +77,8 @@ export class EventFaults {
   }
 
   async during<Value>(workload: () => Value | PromiseLike<Value>, options: AppFaultOptions = {}): Promise<Value> {
-    checkFunction('workload', workload);
-    checkOptionKeys(
-      'withFaults',
-      checkOptions('options', options),
-      'definitionFor disturbances timeoutMs waitForRecovery',
-    );
+    checkOptionKeys('withFaults', options, 'definitionFor disturbances timeoutMs waitForRecovery');
     const { disturbances = DISTURBANCES, timeoutMs = WORKLOAD_TIMEOUT_MS, waitForRecovery = true } = options;
-    checkBoolean('waitForRecovery', waitForRecovery);
     const world = this.#world;
     const onFault = ({ type, members: ids }: Fault): void => {
       // Record only network faults in the trace. Each member records its own crashes, stops and freezes.

@@ -3,7 +3,7 @@
  * fault can interrupt, and then reruns it with one fault at each.
  */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import { faultsAt, isCallPhase, type FaultPhase, type PointFault } from './fault-points.ts';
 import { nameOf, ScenarioRunner, type RunResult, type Visit } from './scenario-runner.ts';
@@ -89,8 +89,7 @@ export async function exploreFaults(
   scenario: () => unknown,
   options: ExploreFaultsOptions = {},
 ): Promise<FaultCoverage> {
-  checkFunction('scenario', scenario);
-  const { replay } = checkOptionKeys('exploreFaults', checkOptions('options', options), 'maxRuns replay signal');
+  const { replay } = checkOptionKeys('exploreFaults', options, 'maxRuns replay signal');
   checkNumber('maxRuns', options.maxRuns ?? BASE_RUNS, { min: 1 });
   const signal = checkSignal(options.signal);
   signal?.throwIfAborted();

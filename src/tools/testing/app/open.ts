@@ -1,7 +1,7 @@
 import type { Database } from '../../../io/sql/database.ts';
 import type { App } from '../../../services/app/app.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { onAbort } from '../../../base/waiting/index.ts';
 import { defineState, type AnyState } from '../../../replication/state/define.ts';
 import { Members } from '../state/members.ts';
@@ -82,10 +82,10 @@ export function openTestApp<State extends AnyState = AnyState, Result = unknown>
 ): Promise<TestApp<State, Result>>;
 export async function openTestApp(rawOptions: object = {}, main?: unknown): Promise<unknown> {
   const options: TestAppOptions & { readonly database?: object } = rawOptions;
-  checkOptionKeys('openTestApp', checkOptions('options', options), KEYS);
+  checkOptionKeys('openTestApp', options, KEYS);
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
   const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
-  const program = checkFunction('main', (main ?? (() => {})) as Main<App, TestHost, unknown>);
+  const program = (main ?? (() => {})) as Main<App, TestHost, unknown>;
   const explorationRun = exploration.getStore();
   const timedOut = explorationRun?.timedOut ?? (options.database === undefined ? undefined : timeoutSignal());
   timedOut?.throwIfAborted();
@@ -184,7 +184,7 @@ function createTestApp(
     },
     run,
     advance: (ms) => world.perform(() => driver.advance(ms)),
-    runOn: (id, work) => run(() => members.get(id).run(checkFunction('work', work), world.faultPoints.captureOrigin())),
+    runOn: (id, work) => run(() => members.get(id).run(work, world.faultPoints.captureOrigin())),
     leader: () => (world.database ? refuseLeader() : run(() => members.awaitLeader())),
     crash: (id) => interrupt(id, (member) => member.crash()),
     stop: (id) => interrupt(id, (member) => members.stop(member)),

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { checkNumber } from '../../../base/core/options.ts';
-import { checkClock, systemRandomId } from '../../../base/core/system.ts';
+import { systemRandomId, systemClock } from '../../../base/core/system.ts';
 import type { JobEngine } from '../../../services/jobs/engine.ts';
 import { skippableCase, type ConformanceCase } from './case.ts';
 import { JobFixture, type JobEnginePlace, type JobTest } from './job-fixture.ts';
@@ -38,7 +38,7 @@ export interface JobEngineSetup {
  */
 export function jobEngineCases(setup: JobEngineSetup): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 60_000, { min: 1, integer: false });
-  const waitLimit = { clock: checkClock(setup.clock), timeoutMs: timeoutMs / 2 };
+  const waitLimit = { clock: setup.clock ?? systemClock, timeoutMs: timeoutMs / 2 };
   const test: JobTest = (name, run) =>
     skippableCase(name, timeoutMs, async () => {
       const storage = await setup.place();

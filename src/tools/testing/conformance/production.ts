@@ -2,7 +2,7 @@
  * The conformance cases for a coordination store under production conditions. Each setup function starts the servers
  * for one case, and returns a handle to them (a "place").
  */
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { described, runWithTimeout, type ConformanceCase } from './case.ts';
 import { checkDisruption, type DisruptedPlace } from './production-disruptions.ts';
 import { checkHandoverCost, checkRenewalUnderLoad, checkTaskCost, type CountedPlace } from './production-load.ts';
@@ -74,7 +74,7 @@ const KEYS =
  * @throws InvalidOptionError
  */
 export function productionCases(setup: ProductionSetup): readonly ConformanceCase[] {
-  const { waiters = 1000, tasks = 100_000, ttlMs = 4000, timeoutMs = 1_800_000 } = checkOptions('setup', setup);
+  const { waiters = 1000, tasks = 100_000, ttlMs = 4000, timeoutMs = 1_800_000 } = setup;
   checkOptionKeys('productionCases', setup, KEYS);
   for (const [name, value] of Object.entries({ waiters, tasks })) checkNumber(name, value, { min: 20 });
   checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });

@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { nextRandom, nextUint32, seedRandom, type RandomState } from '../../../base/core/random.ts';
 import { regularTrace, type HeartbeatTrace } from './trace.ts';
 
@@ -34,12 +34,7 @@ export interface ExponentialTraceOptions {
  * @throws InvalidOptionError
  */
 export function exponentialTrace(options: ExponentialTraceOptions): HeartbeatTrace {
-  const {
-    seed,
-    intervalMs = 1000,
-    loss = 0.01,
-    meanDelayMs = 20,
-  } = checkOptions('options', options, 'an object with a seed');
+  const { seed, intervalMs = 1000, loss = 0.01, meanDelayMs = 20 } = options;
   checkOptionKeys('exponentialTrace', options, 'seed heartbeats intervalMs loss meanDelayMs');
   const heartbeats = checkNumber('heartbeats', options.heartbeats, { min: 2, max: 2 ** 28 });
   checkNumber('intervalMs', intervalMs, { min: 0.001, integer: false });

@@ -1,7 +1,7 @@
 /** Measures a failure detector's accuracy and detection time by replaying a heartbeat trace through it. */
 import { sum } from '../../../base/core/arithmetic.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { FailureDetector } from '../../../traffic/detector/failure-detector.ts';
 import { arrivalOrder, type HeartbeatTrace } from './trace.ts';
 
@@ -70,7 +70,7 @@ export function measureDetector(
   options: MeasureDetectorOptions = {},
 ): MeasuredDetector {
   checkOptionKeys('measureDetector', options, 'warmUpHeartbeats');
-  const { sentAt, arrivedAt } = checkOptions('trace', trace, 'a trace, such as exponentialTrace makes');
+  const { sentAt, arrivedAt } = trace;
   const { length } = sentAt;
   if (arrivedAt.length !== length) {
     throw new InvalidOptionError('arrivedAt.length', arrivedAt.length, `${length}, the length of sentAt`);

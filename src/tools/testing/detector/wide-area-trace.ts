@@ -2,7 +2,7 @@
  * Generates synthetic heartbeat traces with the delays and losses of a wide-area network, for testing failure
  * detectors.
  */
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { nextRandom, nextUint32, seedRandom, type RandomState } from '../../../base/core/random.ts';
 import { regularTrace, type HeartbeatTrace } from './trace.ts';
 
@@ -50,7 +50,7 @@ const MEAN_SLOW_RUN = 40;
  */
 export function wideAreaTrace(options: WideAreaTraceOptions): HeartbeatTrace {
   checkOptionKeys('wideAreaTrace', options, 'seed heartbeats bursts');
-  const heartbeats = checkNumber('heartbeats', checkOptions('options', options, 'an object with a seed').heartbeats, {
+  const heartbeats = checkNumber('heartbeats', options.heartbeats, {
     min: 2,
     max: 2 ** 28,
   });

@@ -1,6 +1,6 @@
 /** Enforces the model checker's limits on states, depth and time, and reports its progress. */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { ExploreOptions, ExploreProgress, StopReason } from './result.ts';
 
 /**
@@ -38,7 +38,7 @@ export class Budget {
   /** @throws InvalidOptionError naming the option, the value and what is allowed */
   constructor(options: ExploreOptions) {
     checkOptionKeys('the explorer', options, 'order maxStates maxDepth maxMs now freeze memory onProgress');
-    this.maxStates = checkNumber('maxStates', checkOptions('options', options).maxStates ?? 10_000_000, {
+    this.maxStates = checkNumber('maxStates', options.maxStates ?? 10_000_000, {
       min: 1,
       max: 2 ** 31,
     });

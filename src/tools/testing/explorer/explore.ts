@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkList, checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkBoolean, checkList, checkNumber } from '../../../base/core/options.ts';
 import { checkSynchronous } from '../simulation/settings.ts';
 import { breadthFirst, type SearchStats, type StateVisitor } from './breadth-first.ts';
 import { Budget } from './budget.ts';
@@ -35,14 +35,12 @@ export function explore<State, Action>(
 }
 
 function checkModel<State, Action>(model: Model<State, Action>): void {
-  const { initial, next, symmetry } = checkOptions<{
-    readonly [Name in keyof Model<State, Action>]: unknown;
-  }>('model', model, 'a model');
+  const { initial, next, symmetry } = model;
   if (checkList('initial', initial as State[], 'states').length === 0)
     throw new InvalidOptionError('initial', [], 'at least one state');
   checkSynchronous('next', next);
   if (symmetry === undefined) return;
-  const { size, permute } = checkOptions('symmetry', symmetry as Partial<Record<string, unknown>>);
+  const { size, permute } = symmetry as Partial<Record<string, unknown>>;
   checkNumber('symmetry.size', size, { min: 0 });
   checkSynchronous('symmetry.permute', permute);
 }

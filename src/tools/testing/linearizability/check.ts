@@ -4,7 +4,7 @@
  * `undecided` if its slice ended without a result.
  */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { explain } from './explain.ts';
 import type { History, HistoryOperation } from './history.ts';
 import type { SequentialModel } from './model.ts';
@@ -96,7 +96,7 @@ export function checkLinearizability<State, Input, Output>(
   checkList('history', history, 'operations');
   if (typeof (model as Partial<typeof model> | undefined)?.step !== 'function')
     throw new InvalidOptionError('model', model, 'a model, such as registerModel()');
-  const { maxSteps = 500_000 + 10 * history.length, maxMemoryBytes = 256 * MIB } = checkOptions('options', options);
+  const { maxSteps = 500_000 + 10 * history.length, maxMemoryBytes = 256 * MIB } = options;
   checkOptionKeys('checkLinearizability', options, 'maxSteps maxMemoryBytes');
   checkNumber('maxSteps', maxSteps, { min: 1 });
   checkNumber('maxMemoryBytes', maxMemoryBytes, { min: 1 });
@@ -284,7 +284,6 @@ function checkOperation<State, Input, Output>(
   index: number,
   model: SequentialModel<State, Input, Output>,
 ): void {
-  checkOptions(`history[${index}]`, operation, 'an operation');
   const { outcome, input } = operation;
   if (!OUTCOMES.includes(outcome))
     throw new InvalidOptionError(`history[${index}].outcome`, outcome, "'ok', 'failed' or 'unknown'");

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { History, HistoryOperation } from './history.ts';
 
 /** Options of a {@link HistoryRecorder}. */
@@ -53,7 +53,7 @@ export class HistoryRecorder<Input, Output> {
   /** @throws `InvalidOptionError` */
   constructor(options: HistoryRecorderOptions = {}) {
     checkOptionKeys('HistoryRecorder', options, 'clock maxOperations');
-    this.#clock = checkOptions('options', options).clock ?? null;
+    this.#clock = options.clock ?? null;
     this.#maxOperations = checkNumber('maxOperations', options.maxOperations ?? 1_000_000, { min: 1 });
     if (this.#clock !== null) this.#lastTime = -Infinity;
   }

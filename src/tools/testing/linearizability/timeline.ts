@@ -2,7 +2,7 @@
  * Renders the result of a linearizability check as an HTML page. The "culprit" is the operation that could not be
  * linearized.
  */
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { LinearizabilityResult } from './check.ts';
 import type { History } from './history.ts';
 import { describeOperation, escapeXml, truncate, type Describe } from './labels.ts';
@@ -48,7 +48,7 @@ export function renderTimeline<Input, Output>(
 ): string {
   checkList('history', history, 'operations');
   checkOptionKeys('renderTimeline', options, 'title describe maxOperations');
-  const maxOperations = checkNumber('maxOperations', checkOptions('options', options).maxOperations ?? 40, { min: 1 });
+  const maxOperations = checkNumber('maxOperations', options.maxOperations ?? 40, { min: 1 });
   const describe = options.describe ?? describeOperation;
   const title = options.title ?? titleOf(result);
   const all = inOrderOfCalls(history, result);

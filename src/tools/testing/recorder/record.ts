@@ -5,7 +5,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import {
   trySend,
   type Channel,
@@ -60,7 +60,7 @@ export class RecordingTransport implements Transport {
     checkOptionKeys('RecordingTransport', options, 'clock maxEvents maxCharacters');
     this.id = transport.id;
     this.#inner = transport;
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#startedAt = this.#clock.now();
     this.#maxEvents = checkNumber('maxEvents', options.maxEvents ?? 100_000, { min: 1 });
     this.#maxCharacters = checkNumber('maxCharacters', options.maxCharacters ?? 64 * 1024 * 1024, { min: 1 });

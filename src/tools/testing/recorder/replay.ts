@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { checkSignal, sleep, watchTimeout } from '../../../base/waiting/index.ts';
 import { Expectations, withoutClusterId } from './expectations.ts';
@@ -83,7 +83,7 @@ export async function replayRecording(recording: Recording, options: ReplayOptio
   if (!PACES.has(pace)) throw new InvalidOptionError('pace', pace, "'time', 'answers' or 'both'");
   checkSignal(options.signal);
   checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
-  const replay = new Replay(recording, { ...options, pace, timeoutMs, clock: checkClock(options.clock) });
+  const replay = new Replay(recording, { ...options, pace, timeoutMs, clock: options.clock ?? systemClock });
   try {
     return await replay.run();
   } finally {

@@ -1,6 +1,6 @@
 /** The faults of a simulation, and the "nemesis" (Jepsen's term) that draws them at random from a seed. */
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkList, checkNumber, checkOptionKeys, checkOptions, type NumberRange } from '../../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys, type NumberRange } from '../../../base/core/options.ts';
 import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.ts';
 import { resolveSettings, type Range } from './settings.ts';
 
@@ -135,7 +135,7 @@ const MAX_STEP_CRASHES = 1000;
  */
 export function nemesis(options: NemesisOptions): readonly TimedFault[] {
   checkOptionKeys('nemesis', options, 'seed nodes durationMs weights');
-  return new Nemesis(checkOptions('options', options, 'an object with a seed and nodes')).draw();
+  return new Nemesis(options).draw();
 }
 
 class Nemesis {

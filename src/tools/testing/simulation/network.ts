@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptions, type NumberRange } from '../../../base/core/options.ts';
+import type { NumberRange } from '../../../base/core/options.ts';
 import { checkBandwidth } from '../../../io/transport/memory/bandwidth.ts';
 import type { Link } from './faults.ts';
 import { resolveSettings, type Range } from './settings.ts';
@@ -56,7 +56,7 @@ export const calmConditions: Conditions = {
 /** Validates `conditions`, and fills in omitted fields from `base`. @throws InvalidOptionError */
 export function resolveConditions(conditions: Partial<Conditions> = {}, base = defaultConditions): Conditions {
   const { bytesPerSecond: baseLimit, ...defaults } = base;
-  const { bytesPerSecond = baseLimit, ...overrides } = checkOptions('conditions', conditions);
+  const { bytesPerSecond = baseLimit, ...overrides } = conditions;
   const resolved = resolveSettings('conditions', defaults, overrides, limitsOfCondition);
   if (bytesPerSecond === undefined) return resolved;
   return { ...resolved, bytesPerSecond: checkBandwidth('conditions.bytesPerSecond', bytesPerSecond) };

@@ -1,11 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import {
-  checkFunction,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  type NumberRange,
-} from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, type NumberRange } from '../../../base/core/options.ts';
 
 /** The minimum and maximum of a value that is drawn uniformly at random. */
 export type Range = readonly [least: number, most: number];
@@ -23,7 +17,7 @@ export function resolveSettings<Settings extends { readonly [Name in keyof Setti
   overrides: Partial<Settings> = {},
   limits: (name: string) => NumberRange,
 ): Settings {
-  checkOptionKeys(option, checkOptions(option, overrides), Object.keys(defaults).join(' ') as never);
+  checkOptionKeys(option, overrides, Object.keys(defaults).join(' ') as never);
   const settings = { ...defaults };
   for (const name in defaults) {
     const value = overrides[name] ?? defaults[name];
@@ -53,7 +47,6 @@ export function checkDelay(name: string, ms: number): number {
  * @throws InvalidOptionError if `value` is not a synchronous function
  */
 export function checkSynchronous(name: string, value: unknown): void {
-  checkFunction(name, value as () => unknown);
   if (Object.prototype.toString.call(value) === '[object AsyncFunction]')
     throw new InvalidOptionError(name, value, 'a function that is not async');
 }

@@ -4,7 +4,7 @@
  */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkList, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { nextRandom, seedRandom } from '../../../base/core/random.ts';
 import { isError } from '../../../base/core/reason.ts';
 import type { ClusterModel } from '../cluster-model.ts';
@@ -179,7 +179,7 @@ interface RunResult {
 
 function resolveOptions(options: SimulateOptions): Settings {
   // Ignore function-valued keys, since a model may have extra functions, as when a module is spread into it.
-  const data = Object.entries(checkOptions('options', options, 'an object with nodes'));
+  const data = Object.entries(options);
   checkOptionKeys(
     'simulate',
     Object.fromEntries(data.filter(([, value]) => typeof value !== 'function')),

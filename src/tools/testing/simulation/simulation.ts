@@ -4,7 +4,7 @@
  */
 import { EventQueue } from '../../../base/collections/event-queue.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkBoolean, checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.ts';
 import { Transmitters } from '../../../io/transport/memory/bandwidth.ts';
 import type { Fault, Link, TimedFault } from './faults.ts';
@@ -129,7 +129,7 @@ export class Simulation<Message, Command, Output, Write, State, Application, Che
     const { seed, nodes, conditions, faults = [], onEvent, onSend } = options;
     this.#conditions = resolveConditions(conditions);
     this.#random = seedRandom(checkNumber('seed', seed, { min: 0 }), 1);
-    this.#peerNotices = checkBoolean('peerNotices', options.peerNotices ?? true);
+    this.#peerNotices = options.peerNotices ?? true;
     this.#onEvent = onEvent;
     this.#onSend = onSend;
     const environment = this.#createEnvironment();

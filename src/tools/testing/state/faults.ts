@@ -4,7 +4,7 @@
  */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { sleepInBackground } from '../../../base/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import type { Member, Members } from './members.ts';
@@ -117,10 +117,7 @@ export class RandomFaults {
 
   #check(workload: () => unknown, options: FaultOptions): Required<Disturbances> {
     this.#members.checkOpen();
-    checkFunction('workload', workload);
-    checkOptionKeys('withFaults', checkOptions('options', options), 'definitionFor onFault disturbances');
-    if (options.definitionFor !== undefined) checkFunction('definitionFor', options.definitionFor);
-    if (options.onFault !== undefined) checkFunction('onFault', options.onFault);
+    checkOptionKeys('withFaults', options, 'definitionFor onFault disturbances');
     if (this.#options === null) return checkDisturbances(options.disturbances ?? DISTURBANCES);
     throw new InvalidOptionError('workload', workload, 'the only running workload; await the earlier withFaults first');
   }

@@ -1,7 +1,7 @@
 import { messagePackCodec } from '../../../base/codec/messagepack.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { trySend, type Channel, type ChannelListener, type Transport } from '../../../base/core/transport.ts';
 import { MemoryNetwork } from '../../../io/transport/memory.ts';
 import { checkBandwidth, Transmitters } from '../../../io/transport/memory/bandwidth.ts';
@@ -24,11 +24,7 @@ export interface Disturbances {
 
 /** Checks disturbances and fills in the defaults. @throws InvalidOptionError */
 export function checkDisturbances(options: Disturbances): Required<Disturbances> {
-  checkOptionKeys(
-    'disturb',
-    checkOptions('disturbances', options),
-    'loss duplication maxDelayMs maxWriteMs bytesPerSecond',
-  );
+  checkOptionKeys('disturb', options, 'loss duplication maxDelayMs maxWriteMs bytesPerSecond');
   const check = (name: keyof Disturbances, max: number): number =>
     checkNumber(name, options[name] ?? 0, { min: 0, max, integer: false });
   return {

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { ELECTION_TIMEOUT_MS } from '../../../replication/log/log-options.ts';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
 import { RaftNode } from '../../../replication/raft/node.ts';
@@ -62,14 +62,14 @@ const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
  * @throws InvalidOptionError
  */
 export function checkSettings(functionName: string, options: TestClusterOptions): Settings {
-  checkOptionKeys(functionName, checkOptions('options', options), KEYS);
+  checkOptionKeys(functionName, options, KEYS);
   const { members = 3, seed = 1, wallMs = 1_735_689_600_000, electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
   return {
     ids: checkIds(members),
     seed: checkNumber('seed', seed, { min: 0, max: 2 ** 32 - 1 }),
     wallMs: checkNumber('wallMs', wallMs, { min: 0, max: 2 ** 47 }),
     electionTimeoutMs: checkNumber('electionTimeoutMs', electionTimeoutMs, { min: 1, integer: false }),
-    openNode: checkFunction('openNode', options.openNode ?? ((parts) => RaftNode.open(parts))),
+    openNode: options.openNode ?? ((parts) => RaftNode.open(parts)),
     options,
   };
 }

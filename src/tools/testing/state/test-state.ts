@@ -1,10 +1,9 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptions } from '../../../base/core/options.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { memberHandle, type TestMember } from './handles.ts';
 import { MemberProcess } from './member-process.ts';
 import { Members } from './members.ts';
-import { checkDefinition, checkSettings, type TestClusterOptions, type TestStateOptions } from './options.ts';
+import { checkDefinition, checkSettings, type TestStateOptions } from './options.ts';
 import { createTestTime, type TestTime } from './test-time.ts';
 import { World } from './world.ts';
 
@@ -35,7 +34,7 @@ export async function openTestState<State extends AnyState>(
   definition: State,
   options: TestStateOptions = {},
 ): Promise<TestState<State>> {
-  const { members: membersOption } = checkOptions<TestClusterOptions>('options', options);
+  const { members: membersOption } = options;
   if (membersOption !== undefined)
     throw new InvalidOptionError('members', membersOption, 'left out; use openTestCluster instead');
   const world = new World(checkSettings('openTestState', { ...options, members: 1 }));

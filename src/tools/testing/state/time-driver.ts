@@ -1,6 +1,6 @@
 /** Advances a test's virtual clock automatically, for as long as the test is waiting for something. */
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { Timeline } from './timeline.ts';
 
 /** Options of `run` of a test state or a test cluster. */
@@ -72,7 +72,7 @@ export class TimeDriver {
 
   /** Advances the clock until an arbitrary promise settles, or `timeoutMs` has passed. */
   async run<Value>(work: PromiseLike<Value> | (() => PromiseLike<Value>), options: RunOptions = {}): Promise<Value> {
-    checkOptionKeys('run', checkOptions('options', options), 'timeoutMs');
+    checkOptionKeys('run', options, 'timeoutMs');
     const ms = checkNumber('timeoutMs', options.timeoutMs ?? RUN_TIMEOUT_MS, { min: 0, integer: false });
     return this.#wait('run', ms, Promise.resolve(typeof work === 'function' ? work() : work), (_, reject) => {
       const remedy = 'raise timeoutMs, or await it without run if it waits for real I/O';

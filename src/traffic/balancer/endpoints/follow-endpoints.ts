@@ -1,5 +1,5 @@
 import { namesOf } from '../../../base/core/members.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { createWarnOnce, resolveOnError, type LogOptions } from '../../../base/core/report.ts';
 import type { Endpoint } from '../../members/endpoint.ts';
 import {
@@ -77,7 +77,6 @@ export async function followEndpoints(
   source: Members,
   options: FollowEndpointsOptions = {},
 ): Promise<void> {
-  checkOptions('options', options);
   const warn = createWarnOnce(options);
   checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes', warn);
   checkBalancer('balancer', balancer);

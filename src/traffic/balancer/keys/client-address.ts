@@ -1,8 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkOptions } from '../../../base/core/options.ts';
+import { checkList } from '../../../base/core/options.ts';
 import { checkSync } from '../../../base/core/callback-results.ts';
 import { canonicalIp, parseIpv6 } from '../../../base/id/ip.ts';
-import { checkFunction } from '../checks.ts';
 import { fieldValue, type HeaderFields } from './http-request.ts';
 import type { ProxyHeader } from './proxy-header.ts';
 
@@ -45,8 +44,7 @@ const MAX_HOPS = 64;
  */
 export function clientAddress(connection: ClientConnection, options: ClientAddressOptions): string | undefined {
   const { remoteAddress = '', headers, proxyHeader } = connection;
-  const { trusted, header = 'x-forwarded-for' } = checkOptions('options', options, 'an object with trusted');
-  checkFunction('trusted', trusted, "a function such as trustedProxies(['10.0.0.0/8'])");
+  const { trusted, header = 'x-forwarded-for' } = options;
   const isTrusted = (proxy: string): boolean => checkSync('trusted', trusted(proxy));
   // Strip the zone, such as `%eth0`, that Node.js appends to link-local addresses.
   let address = canonicalIp(remoteAddress.split('%', 1)[0]!) ?? undefined;

@@ -7,11 +7,11 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.ts';
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import { afterEffects, hadNoEffect } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { warnOnce } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import {
   holdProcessUntil,
   sleepInBackground,
@@ -110,13 +110,12 @@ export function beginAttempts<Context>(
   defaultAttempts: number,
   mayBeDone?: AttemptRules['mayBeDone'],
 ): AttemptTracker<Context> {
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? defaultAttempts, { min: 1 });
   checkBalancer('balancer', balancer, 'pick');
-  checkFunction('send', send);
   const budget = resolveBudget(balancer, clock, options.budget);
   const signal = checkSignal(options.signal);
-  const isFailure = options.isFailure && checkFunction('isFailure', options.isFailure);
+  const isFailure = options.isFailure && options.isFailure;
   const isAnswer = isFailure ? (error: unknown) => !countsAsFailure(isFailure, error) : isCallersMistake;
   budget.deposit();
   const rules = { budget, maxAttempts, clock, signal, mayBeDone, isAnswer, defaults: defaultLimits(options) };

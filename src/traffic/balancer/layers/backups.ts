@@ -1,7 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
+import { checkBoolean } from '../../../base/core/options.ts';
 import type { Lease, PickView } from '../balancer.ts';
-import { checkFunction } from '../checks.ts';
 import { pickNodeWithView } from '../pick-view.ts';
 import type { Group } from './group.ts';
 import { Grouped, isLease, type GroupedOptions } from './grouped.ts';
@@ -40,9 +39,9 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: BackupsOptions<Context>) {
-    const { make, isBackup, all = false } = checkOptions('options', options, 'an object with make and isBackup');
+    const { make, isBackup, all = false } = options;
     super(make, options.waitWhenFull ?? true);
-    this.#isBackup = checkFunction('isBackup', isBackup);
+    this.#isBackup = isBackup;
     this.#all = checkBoolean('all', all);
   }
 

@@ -6,8 +6,8 @@
  */
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import type { WaitOptions } from '../../resilience/policy.ts';
 import { observeLease, type Balancer, type Lease, type PickView } from '../balancer.ts';
 import { EJECTED, FULL, MAINTENANCE, type Reasons } from '../reasons.ts';
@@ -61,9 +61,8 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
   constructor(inner: Balancer<Context>, options: ConnectionLimitsOptions) {
     super(inner);
     checkOptionKeys('ConnectionLimits', options, 'maxPerNode maxQueued queueTimeoutMs clock');
-    checkOptions('options', options, 'an object with maxPerNode');
     const { maxPerNode, maxQueued = 1000, queueTimeoutMs = 5000 } = options;
-    const clock = checkClock(options.clock);
+    const clock = options.clock ?? systemClock;
     forbidInside(ConnectionLimits, inner, ConnectionLimits, 'only the lower limit would apply; remove one of them');
     for (const layer of walkLayers(inner))
       if (layer instanceof Layer) layer.onInnerUpdated = () => this.#queue.serveSoon();

@@ -4,11 +4,10 @@
  * `checkMayLeave` decides whether a request may fall back from one to the next.
  */
 import { InvalidOptionError, isQuorateError, OverloadedError, type QuorateError } from '../../../base/core/errors.ts';
-import { checkBoolean } from '../../../base/core/options.ts';
 import { hashKey32, type Key as HashKey } from '../../../base/hashing/key.ts';
 import { derive32 } from '../../../base/hashing/mix.ts';
 import { NoNodeError, type Balancer, type Lease, type NodeState, type PickView } from '../balancer.ts';
-import { checkFunction, checkNode, isEmpty } from '../checks.ts';
+import { checkNode, isEmpty } from '../checks.ts';
 import { pickNodeWithView, pickWithView } from '../pick-view.ts';
 import { nextReasons, type ServerState } from '../reasons.ts';
 import { Group } from './group.ts';
@@ -96,7 +95,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #seed: number;
 
   constructor(make: () => Balancer<Context>, waitWhenFull: boolean | undefined) {
-    this.#waitsWhenFull = checkBoolean('waitWhenFull', waitWhenFull ?? false);
+    this.#waitsWhenFull = waitWhenFull ?? false;
     this.#balancerFactory = make;
     this.#sampleBalancer = this.#createBalancer();
     const layers = [...walkLayers(this.#sampleBalancer)];
@@ -296,7 +295,6 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   setAvailable(node: string, available: boolean, reasons?: number): void {
-    checkBoolean('available', available);
     const group = this.#groupOf.get(node);
     if (group?.setReasons(node, nextReasons(group.stateOf(node)!.reasons, available, reasons))) this.changed(group);
   }
@@ -326,7 +324,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   }
 
   #createBalancer(): Balancer<Context> {
-    const balancer = checkFunction('make', this.#balancerFactory)();
+    const balancer = this.#balancerFactory();
     const allowed = 'a function that returns a new balancer without servers';
     if (!isEmpty(balancer)) throw new InvalidOptionError('make', this.#balancerFactory, allowed);
     shareQueue(this, balancer);

@@ -2,7 +2,6 @@
  * A balancer layer that blocks unhealthy servers. When a server's health changes, it calls `tell`, the method of the
  * base class that re-evaluates `allows` and updates the inner balancer.
  */
-import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
 import { checkSync } from '../../../base/core/callback-results.ts';
 import type { HealthSource } from '../../health/health-source.ts';
 import type { Balancer } from '../balancer.ts';
@@ -61,9 +60,9 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   /** @throws InvalidOptionError */
   constructor(inner: Balancer<Context>, options: HealthGateOptions = {}) {
     super(inner);
-    const { source, endsEjections = true } = checkOptions('options', options);
+    const { source, endsEjections = true } = options;
     this.#source = source;
-    this.#endsEjections = checkBoolean('endsEjections', endsEjections);
+    this.#endsEjections = endsEjections;
     this.outlierEjection = [...walkLayers(inner)].find(
       (layer): layer is OutlierEjection<Context> => 'outlierDetector' in layer,
     );
@@ -105,7 +104,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
 
   /** Marks a server as healthy or unhealthy. Ignored for unknown servers. */
   setHealthy(node: string, healthy: boolean): void {
-    const isHealthy = checkBoolean('healthy', healthy);
+    const isHealthy = healthy;
     for (const server of this.#serversNamed(node)) {
       const names = this.#unhealthy.get(server) ?? new Set();
       const recovers = isHealthy && names.delete(node) && names.size === 0 && this.#unhealthy.delete(server);

@@ -4,7 +4,7 @@
  */
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
 import { ReturnedFailure } from '../../resilience/http-answers.ts';
 import type { RetryBudget } from '../../resilience/retry-budget.ts';
@@ -85,7 +85,6 @@ export async function hedged<Context, T>(
   ...args: readonly unknown[]
 ): Promise<T> {
   const [context, send, options] = withContext(args) as [Context, Send<T>, HedgeOptions];
-  checkOptions('options', options, 'an object with a delayMs');
   checkOptionKeys('hedged', options, 'idempotent budget delayMs maxAttempts isFailure signal clock');
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
   if (options.idempotent !== true)

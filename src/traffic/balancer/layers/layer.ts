@@ -3,7 +3,6 @@
  * start, by blocking servers or scaling their weights. Layers can be nested.
  */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkBoolean } from '../../../base/core/options.ts';
 import type { Balancer, Lease, NodeState, PickView } from '../balancer.ts';
 import { checkEmpty, checkNode } from '../checks.ts';
 import { pickNodeWithView, pickWithView, takesViews } from '../pick-view.ts';
@@ -187,7 +186,6 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   }
 
   setAvailable(node: string, available: boolean, reasons?: number): void {
-    checkBoolean('available', available);
     const state = this.#servers.get(node);
     if (state === undefined) return;
     const before = state.reasons;

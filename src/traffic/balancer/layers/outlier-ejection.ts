@@ -4,7 +4,6 @@
  * the inner balancer.
  */
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkOptions } from '../../../base/core/options.ts';
 import {
   DEFAULT_MAX_EJECTED,
   OutlierDetector,
@@ -85,8 +84,8 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
    */
   constructor(inner: Balancer<Context>, options: OutlierEjectionOptions = {}) {
     super(inner);
-    const { lastResort = true, ...detectorOptions } = checkOptions('options', options);
-    this.#offersLastResort = checkBoolean('lastResort', lastResort);
+    const { lastResort = true, ...detectorOptions } = options;
+    this.#offersLastResort = lastResort;
     forbidInside(OutlierEjection, inner, OutlierEjection, 'both would count the same failures; use one of them');
     this.outlierDetector = new OutlierDetector({
       ...detectorOptions,

@@ -1,8 +1,8 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import type { Lease, PickView } from '../balancer.ts';
-import { checkFunction, drawRandom } from '../checks.ts';
+import { drawRandom } from '../checks.ts';
 import type { Group } from './group.ts';
 import { Grouped, isLease, MAX_CHOICES, type GroupedOptions } from './grouped.ts';
 import { checkOverprovisioning, maxWarmth } from './priority-loads.ts';
@@ -65,16 +65,15 @@ export class PreferLocal<Context = void> extends Grouped<string, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PreferLocalOptions<Context>) {
-    checkOptions('options', options, 'an object with make, zone and zoneOf');
     const { make, zone, zoneOf, overprovisioning, localShareOfClients = 0, random = systemRandom } = options;
     super(make, options.waitWhenFull);
     if (typeof zone !== 'string') throw new InvalidOptionError('zone', zone, 'a name');
     this.#zone = zone;
-    this.#zoneOf = checkFunction('zoneOf', zoneOf);
+    this.#zoneOf = zoneOf;
     this.#overprovisioning = checkOverprovisioning(overprovisioning);
     const range = { min: 0, max: 1, integer: false };
     this.#localShareOfClients = checkNumber('localShareOfClients', localShareOfClients, range);
-    this.#random = checkFunction('random', random);
+    this.#random = random;
   }
 
   /** The fraction of requests that stays in the zone, from 0 to 1. */

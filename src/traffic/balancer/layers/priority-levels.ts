@@ -1,7 +1,7 @@
-import { checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import type { Lease, PickView } from '../balancer.ts';
-import { checkFunction, drawRandom } from '../checks.ts';
+import { drawRandom } from '../checks.ts';
 import type { Group } from './group.ts';
 import { Grouped, isLease, type GroupedOptions } from './grouped.ts';
 import { forbidInside } from './layer.ts';
@@ -81,13 +81,12 @@ export class PriorityLevels<Context = void> extends Grouped<number, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: PriorityLevelsOptions<Context>) {
-    checkOptions('options', options, 'an object with make and priorityOf');
     const { make, priorityOf, overprovisioning, panicThreshold = 0.5, random = systemRandom } = options;
     super(make, options.waitWhenFull ?? true);
-    this.#priorityOf = checkFunction('priorityOf', priorityOf);
+    this.#priorityOf = priorityOf;
     this.#overprovisioning = checkOverprovisioning(overprovisioning);
     this.#panicThreshold = checkNumber('panicThreshold', panicThreshold, { min: 0, max: 1, integer: false });
-    this.#random = checkFunction('random', random);
+    this.#random = random;
     for (const inner of this.inside)
       forbidInside(PriorityLevels, inner, PriorityLevels, 'use only one, and number all levels with priorityOf');
   }

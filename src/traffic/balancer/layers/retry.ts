@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { wasNotSent } from '../../../base/core/error-meaning.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { warnOnce } from '../../../base/core/report.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { systemRandom } from '../../../base/core/system.ts';
@@ -110,10 +110,10 @@ export async function retrying<Context, T>(
   ...args: readonly unknown[]
 ): Promise<T> {
   const [context, send, options = {}] = withContext(args) as [Context, Send<T>, RetryOptions?];
-  checkOptionKeys('retrying', checkOptions('options', options), OPTION_KEYS);
+  checkOptionKeys('retrying', options, OPTION_KEYS);
   checkRepeatRules(options);
   const { onRetry } = options;
-  const random = checkFunction('random', options.random ?? systemRandom);
+  const random = options.random ?? systemRandom;
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
   const maxBackoffMs = options.maxBackoffMs ?? Math.max(1000, backoffMs);
   checkNumber('maxBackoffMs', maxBackoffMs, { min: 0, integer: false });

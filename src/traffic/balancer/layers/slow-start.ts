@@ -2,7 +2,7 @@
  * A balancer layer that ramps up the weight of new and recovered servers. `factor` scales a server's weight, and
  * `Layer.tell` applies the result to the inner balancer.
  */
-import { checkFunction, checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import { systemNow } from '../../../base/core/system.ts';
 import { readTime } from '../../detector/times.ts';
 import type { Balancer } from '../balancer.ts';
@@ -88,12 +88,10 @@ export class SlowStart<Context = void> extends Layer<Context> {
   constructor(inner: Balancer<Context>, options: SlowStartOptions = {}) {
     super(inner);
     checkSupportsSlowStart(inner);
-    checkOptions('options', options);
     const { windowMs = 60_000, aggression = 1, minWeight = 0.1, now = systemNow } = options;
     this.#windowMs = checkNumber('windowMs', windowMs, { min: 1, integer: false });
     this.#exponent = 1 / checkNumber('aggression', aggression, { min: 0.1, integer: false });
     this.#minWeight = checkNumber('minWeight', minWeight, { min: 0.01, max: 1, integer: false });
-    checkFunction('now', now);
     this.#now = () => readTime('the result of now()', now());
     for (const layer of walkLayers(inner))
       // A grouping layer counts a starting server as only a fraction of a healthy server, so it needs the factor.

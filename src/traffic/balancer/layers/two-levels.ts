@@ -1,7 +1,7 @@
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import { observeLease, NoNodeError, type Balancer, type Lease, type PickView } from '../balancer.ts';
-import { checkEmpty, checkFunction, MAX_WEIGHT } from '../checks.ts';
+import { checkEmpty, MAX_WEIGHT } from '../checks.ts';
 import { pickWithView } from '../pick-view.ts';
 import { DOWN, FULL, setReasons, type ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
@@ -68,11 +68,9 @@ export class TwoLevels<Context = void> extends Grouped<string, Context> {
 
   /** @throws InvalidOptionError, LayerOrderError */
   constructor(options: TwoLevelsOptions<Context>) {
-    checkOptions('options', options, 'an object with make, groups and groupOf');
     const { make, groups, groupOf, weightOf } = options;
     super(make, options.waitWhenFull);
     checkEmpty('groups', groups, 'an empty balancer; groups are added to it for you');
-    checkFunction('groupOf', groupOf);
     const reason =
       'in panic mode it would pick groups that have no available server; use PriorityLevels around TwoLevels';
     forbidInside(TwoLevels, groups, PriorityLevels, reason);

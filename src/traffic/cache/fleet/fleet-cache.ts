@@ -9,10 +9,10 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
 import { listMembers, type FixedMembers, type ListedMember } from '../../../base/core/members.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { resolveOnError, reporter, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { HashRing } from '../../../base/hashing/ring.ts';
 import { onAbort } from '../../../base/waiting/index.ts';
@@ -150,13 +150,12 @@ export class FleetCache<Value> implements AsyncDisposable {
    * @throws QuorateError with code `channel-in-use` when another cache has this channel of the transport
    */
   constructor(options: FleetCacheOptions<Value>) {
-    const { transport, members, load, channelName = 'cache' } = checkOptions('options', options);
+    const { transport, members, load, channelName = 'cache' } = options;
     checkOptionKeys('FleetCache', options, `${CACHE_KEYS} transport members channelName hotTtlMs ownerTimeoutMs`);
     this.#report = reporter(options, 'a fleet cache could not load a value or reach a member');
     const onError = (error: unknown): void => {
       if (this.#closed === undefined) this.#report(error); // after `close`, all requests fail
     };
-    checkFunction('load', load, 'a function that loads the value of a key');
     if ((options.ttlMs as unknown) === undefined)
       throw new InvalidOptionError(
         'ttlMs',
@@ -166,7 +165,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
     const timeoutMs = checkNumber('ownerTimeoutMs', options.ownerTimeoutMs ?? 2000, { min: 1, integer: false });
-    const clock = checkClock(options.clock);
+    const clock = options.clock ?? systemClock;
     this.#id = transport.id;
     this.#onError = onError;
     this.#clock = clock;

@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import type { ListedMember } from '../../../base/core/members.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import type { Follower } from '../../../base/waiting/feed.ts';
 import { soon } from '../../../base/waiting/index.ts';
 import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
@@ -182,7 +182,7 @@ export class HeartbeatGroup {
   }
 
   endpoints(options: SourceOptions = {}): EndpointSource {
-    checkOptionKeys('endpoints', checkOptions('options', options), 'signal', this.#options);
+    checkOptionKeys('endpoints', options, 'signal', this.#options);
     const source = this.#sources.open(
       options,
       (follower) => this.#newest(follower),

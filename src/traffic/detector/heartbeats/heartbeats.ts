@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import type { Log } from '../../../base/core/log.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import {
   resolveLogOption,
@@ -15,7 +15,7 @@ import {
   type Report,
   type ReportOptions,
 } from '../../../base/core/report.ts';
-import { checkClock, processOfWorkerThread, systemClock } from '../../../base/core/system.ts';
+import { processOfWorkerThread, systemClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { formatGpid, parseGpidFields, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
@@ -148,12 +148,11 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    */
   constructor(options: WithGpidOrText<HeartbeatsOptions>) {
     super();
-    checkOptions('options', options, 'an object with a gpid and a transport');
     const { transport, channelName = 'heartbeats' } = options;
     checkOptionKeys('Heartbeats', options, OPTION_KEYS);
     if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
       throw new InvalidOptionError('transport', transport, 'a transport');
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#log = resolveLogOption(options);
     this.#report = reporter(options, 'heartbeats have too many peers');
     const members = checkGroupMembers(options.members);

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkBoolean, checkFunction, checkNumber, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import { formatGpid, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.ts';
 import type { FailureDetector } from '../failure-detector.ts';
 import { FixedTimeout } from '../fixed-timeout.ts';
@@ -95,12 +95,11 @@ export interface ResolvedHeartbeatOptions extends Required<Omit<HeartbeatOptions
 
 /** Validates the options, and applies their defaults. @throws InvalidOptionError */
 export function resolveOptions(options: WithGpidOrText<HeartbeatOptions>): ResolvedHeartbeatOptions {
-  const { gpid, intervalMs = 1000, progressTimeoutMs } = checkOptions('options', options, 'an object with a gpid');
+  const { gpid, intervalMs = 1000, progressTimeoutMs } = options;
   checkNumber('intervalMs', intervalMs, { min: 1, max: MAX_INTERVAL_MS, integer: false });
   const { firstHeartbeatMs = Math.max(10_000, 10 * intervalMs), pauseToleranceMs = intervalMs } = options;
   const { detector = defaultDetector } = options;
   const duration = { min: 0.001, integer: false };
-  checkFunction('detector', detector, 'a function that makes a failure detector');
   return {
     run: formatGpid(gpid),
     intervalMs,
@@ -108,9 +107,9 @@ export function resolveOptions(options: WithGpidOrText<HeartbeatOptions>): Resol
       progressTimeoutMs === undefined ? Infinity : checkNumber('progressTimeoutMs', progressTimeoutMs, duration),
     detector: (peer, ms) => checkDetector(detector(peer, ms)),
     firstHeartbeatMs: checkNumber('firstHeartbeatMs', firstHeartbeatMs, duration),
-    watchAll: checkBoolean('watchAll', options.watchAll ?? false),
+    watchAll: options.watchAll ?? false,
     maxPeers: checkNumber('maxPeers', options.maxPeers ?? 100_000, { min: 1, max: 2 ** 24 }),
-    suspectOnDisconnect: checkBoolean('suspectOnDisconnect', options.suspectOnDisconnect ?? true),
+    suspectOnDisconnect: options.suspectOnDisconnect ?? true,
     hasPauseTolerance: options.pauseToleranceMs !== undefined,
     pauseToleranceMs: checkNumber('pauseToleranceMs', pauseToleranceMs, duration),
   };

@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { parseAddress, type HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { checkSync } from '../../../base/core/callback-results.ts';
 import { isBackgroundSignal, onAbort } from '../../../base/waiting/index.ts';
@@ -27,8 +27,6 @@ const CONNECT_ATTEMPT_MS = 1000;
  * name that is not a valid address
  */
 export function createTargetResolver(address: ((node: string) => HostPort) | undefined): (node: string) => CheckTarget {
-  if (address !== undefined)
-    checkFunction('address', address, 'a function that returns { host, port } for the name of a server');
   return (node) => {
     // Fall back to parsing the server's name. Without a host and port, Node.js would connect to localhost:80.
     const { host, port } = checkSync('address', address?.(node)) ?? parseAddress('node', node);
@@ -70,7 +68,7 @@ export interface TcpCheckOptions {
  * @throws InvalidOptionError
  */
 export function tcpCheck(options: TcpCheckOptions = {}): HealthCheck {
-  const target = createTargetResolver(checkOptions('options', options).address);
+  const target = createTargetResolver(options.address);
   checkOptionKeys('tcpCheck', options, 'address');
   return connectCheck(target);
 }

@@ -5,10 +5,10 @@
 import type { Follower } from '../../../base/waiting/feed.ts';
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.ts';
-import { systemRandom, checkClock } from '../../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { backOffMs, Feed } from '../../../base/waiting/index.ts';
 import type { EndpointSource } from '../../members/member-source.ts';
 import type { Endpoint } from '../../members/endpoint.ts';
@@ -140,9 +140,9 @@ export class DnsEndpoints implements EndpointSource {
 
   /** @throws InvalidOptionError */
   constructor(options: DnsEndpointsOptions) {
-    const { servers, resolver, timeoutMs = 5000, signal } = checkOptions('options', options, 'an object with a name');
+    const { servers, resolver, timeoutMs = 5000, signal } = options;
     checkOptionKeys('dnsEndpoints', options, OPTION_KEYS);
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#name = checkHostName('name', options.name);
     this.#questions = buildQuestions(options, this.#name);
     this.#intervals = checkIntervals(options);
@@ -291,7 +291,6 @@ export class DnsEndpoints implements EndpointSource {
 function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
   const report = reporter(options, 'a DNS query failed');
   if (!onError) return report;
-  checkFunction('onError', onError);
   return (error) => {
     try {
       onError(error as DnsError);

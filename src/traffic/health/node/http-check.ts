@@ -2,14 +2,7 @@ import { request as requestHttp, validateHeaderName, validateHeaderValue, type I
 import { request as requestHttps, type RequestOptions } from 'node:https';
 import type { HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import {
-  checkList,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  checkRecord,
-  checkTlsKeys,
-} from '../../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys, checkRecord, checkTlsKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { decoder } from '../../../base/core/utf8.ts';
 import { isBackgroundSignal } from '../../../base/waiting/index.ts';
@@ -50,7 +43,7 @@ export interface HttpCheckOptions extends HttpExpectation {
  * @throws InvalidOptionError
  */
 export function httpCheck(options: HttpCheckOptions = {}): HealthCheck {
-  const { path = '/', method = 'GET', headers = {}, tls, address } = checkOptions('options', options);
+  const { path = '/', method = 'GET', headers = {}, tls, address } = options;
   checkOptionKeys('httpCheck', options, 'path method headers tls address expectedStatus bodyMatch maxBodyBytes');
   checkTlsKeys(tls);
   checkServerName(tls?.servername);

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
-import { checkFunction, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import {
   reporter,
@@ -53,8 +53,7 @@ export function fetchListener(
   handler: FetchHandler,
   options: ReportOptions = {},
 ): (incoming: IncomingMessage | Http2ServerRequest, outgoing: ServerResponse | Http2ServerResponse) => void {
-  checkFunction('handler', handler);
-  checkOptionKeys('fetchListener', checkOptions('options', options), 'onError log');
+  checkOptionKeys('fetchListener', options, 'onError log');
   const report = reporter(options, 'the handler of an HTTP request failed');
   const warnOnce = createWarnOnce(options);
   return (incoming, outgoing) =>

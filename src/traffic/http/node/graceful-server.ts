@@ -3,9 +3,9 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { onDeadline, sleep, soon, waitAtMost } from '../../../base/waiting/index.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import { addWork } from '../../../base/waiting/work.ts';
@@ -102,11 +102,11 @@ export class GracefulServer implements AsyncDisposable {
       );
     }
     const keys = 'delayMs timeoutMs stopOnSignals clock onError log';
-    checkOptionKeys('GracefulServer', checkOptions('options', options), keys);
+    checkOptionKeys('GracefulServer', options, keys);
     this.#server = server;
     this.#delayMs = checkNumber('delayMs', options.delayMs ?? 0, { min: 0, integer: false });
     this.#timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, max: Infinity, integer: false });
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#report = reporter(options, 'the HTTP server closed with open requests');
     setMaxListeners(Infinity, this.#stopped.signal); // each open stream adds a listener
     this.#watch();

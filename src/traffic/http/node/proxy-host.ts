@@ -4,15 +4,7 @@ import type { Duplex } from 'node:stream';
 import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { Cancel } from '../../../base/core/clock.ts';
 import { ClosedError } from '../../../base/core/errors.ts';
-import {
-  checkBoolean,
-  checkFunction,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  checkTlsKeys,
-  pickOptions,
-} from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkTlsKeys, pickOptions } from '../../../base/core/options.ts';
 import { createWarnOnce, resolveOnError, reporter, type WarnOnce } from '../../../base/core/report.ts';
 import { canonicalIp } from '../../../base/id/ip.ts';
 import { Deadlines, onAbort, waitAtMost } from '../../../base/waiting/index.ts';
@@ -81,20 +73,19 @@ export class ProxyHost {
   #closed: Promise<void> | undefined;
 
   constructor(options: ReverseProxyOptions) {
-    checkOptions('options', options, 'an object with servers');
     checkOptionKeys('reverseProxy', options, OPTION_KEYS);
     const { sticky, tls, signal, ...poolOptions } = options;
     checkTlsKeys(tls);
     checkServerName(tls?.servername);
     const { trustedProxies: trusted = [], errorPage: page = errorPage, silenceTimeoutMs = 300_000 } = options;
     this.silenceTimeoutMs = checkNumber('silenceTimeoutMs', silenceTimeoutMs, { min: 1 });
-    this.preserveHost = checkBoolean('preserveHost', options.preserveHost ?? true);
-    this.forwarded = checkBoolean('forwarded', options.forwarded ?? false);
-    this.ignoreClientAbort = checkBoolean('ignoreClientAbort', options.ignoreClientAbort ?? false);
+    this.preserveHost = options.preserveHost ?? true;
+    this.forwarded = options.forwarded ?? false;
+    this.ignoreClientAbort = options.ignoreClientAbort ?? false;
     this.requestHeaders = parseHeaderOption('requestHeaders', options.requestHeaders);
     this.responseHeaders = parseHeaderOption('responseHeaders', options.responseHeaders);
     this.#isTrustedProxy = trustedProxies(trusted);
-    this.#renderErrorPage = checkFunction('errorPage', page);
+    this.#renderErrorPage = page;
     this.report = reporter(options, 'the reverse proxy could not answer a request');
     this.#hasOnError = Boolean(resolveOnError(options));
     const setsCookie = isOwnCookie(sticky);

@@ -1,9 +1,9 @@
 import { formatAddress, isLoopback } from '../../../base/core/address.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { reporter, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { checkLabel } from '../calls.ts';
 import { KubernetesClient, type ApiConnection } from '../client.ts';
 import { ServiceAccountFiles, checkCaCertificate, checkToken, tokenSource } from './credentials.ts';
@@ -70,8 +70,8 @@ const POD_FOLDER = '/var/run/secrets/kubernetes.io/serviceaccount';
  * @throws QuorateError with code `invalid-config` if a file of the service account cannot be read
  */
 export async function connectKubernetes(options: KubernetesOptions = {}): Promise<KubernetesClient> {
-  checkOptionKeys('connectKubernetes', checkOptions('options', options), OPTION_KEYS);
-  const clock = checkClock(options.clock);
+  checkOptionKeys('connectKubernetes', options, OPTION_KEYS);
+  const clock = options.clock ?? systemClock;
   const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 1, integer: false });
   const maxAnswerBytes = checkNumber('maxAnswerBytes', options.maxAnswerBytes ?? 16 * 1024 * 1024, { min: 1 });
   const url = options.url === undefined ? inClusterUrl() : checkUrl('url', options.url);

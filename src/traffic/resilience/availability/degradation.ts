@@ -1,15 +1,8 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import {
-  checkFunction,
-  checkList,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-  checkRecord,
-} from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { checkList, checkNumber, checkOptionKeys, checkRecord } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 
 /** The settings of one feature that can be switched off under high load. */
@@ -75,7 +68,6 @@ export class Degradation implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: DegradationOptions) {
-    checkOptions('options', options, 'an object with levels and features');
     checkOptionKeys('Degradation', options, 'levels features calmMs onLevelChange clock');
     this.#levels = checkList('levels', options.levels, 'numbers').map((load, i, all) =>
       checkNumber(`levels[${i}]`, load, { min: i === 0 ? 0 : all[i - 1]!, integer: false }),
@@ -84,12 +76,11 @@ export class Degradation implements Policy {
     for (const [name, feature] of features) {
       const { offFrom, fallback } = checkOptionKeys(`the feature ${name}`, feature, 'offFrom fallback');
       checkNumber(`offFrom of ${name}`, offFrom, { min: 1, max: Math.max(1, this.#levels.length) });
-      if (fallback !== undefined) checkFunction(`fallback of ${name}`, fallback);
     }
     this.#features = new Map(features);
     this.#calmMs = checkNumber('calmMs', options.calmMs ?? 10_000, { min: 0, integer: false });
-    this.#onLevelChange = options.onLevelChange && checkFunction('onLevelChange', options.onLevelChange);
-    this.#clock = checkClock(options.clock);
+    this.#onLevelChange = options.onLevelChange && options.onLevelChange;
+    this.#clock = options.clock ?? systemClock;
   }
 
   /**

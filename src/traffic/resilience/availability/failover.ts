@@ -1,6 +1,6 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkList, checkOptionKeys } from '../../../base/core/options.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.ts';
@@ -74,7 +74,6 @@ export class Failover {
 
   /** @throws InvalidOptionError */
   constructor(options: FailoverOptions) {
-    checkOptions('options', options, 'an object with targets');
     checkOptionKeys('Failover', options, 'idempotent wasNotDone targets mode failback breaker onSwitch');
     const { mode = 'standby', failback = 'automatic', onSwitch } = options;
     this.#targets = [...new Set(checkList('targets', options.targets, 'names'))];
@@ -83,7 +82,6 @@ export class Failover {
     if (mode !== 'standby' && mode !== 'active') throw new InvalidOptionError('mode', mode, "'standby' or 'active'");
     if (failback !== 'automatic' && failback !== 'manual')
       throw new InvalidOptionError('failback', failback, "'automatic' or 'manual'");
-    if (onSwitch !== undefined) checkFunction('onSwitch', onSwitch);
     this.#isStandby = mode === 'standby';
     this.#options = options;
     checkRepeatRules(options);

@@ -1,9 +1,9 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
-import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { exponentialMs } from '../../../base/waiting/index.ts';
 import { classifyResult, returnedFailureOf } from '../http-answers.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
@@ -97,7 +97,6 @@ const OPTION_KEYS = `failureRate windowMs windowCalls minCalls openMs maxOpenMs 
 
 /** Validates the options and fills in the defaults. @throws InvalidOptionError */
 function checkBreaker(options: CircuitBreakerOptions, defaultJudge: BreakerSettings['judge']): BreakerSettings {
-  checkOptions('options', options);
   checkOptionKeys('CircuitBreaker', options, OPTION_KEYS);
   const { windowMs, windowCalls, onStateChange } = options;
   if (windowMs !== undefined && windowCalls !== undefined)
@@ -123,9 +122,9 @@ function checkBreaker(options: CircuitBreakerOptions, defaultJudge: BreakerSetti
       positive,
     ),
     slowCallMs: slowCallMs ?? Infinity,
-    judge: checkFunction('judge', options.judge ?? defaultJudge),
+    judge: options.judge ?? defaultJudge,
     random: options.random ?? systemRandom,
-    ...(onStateChange !== undefined && { onStateChange: checkFunction('onStateChange', onStateChange) }),
+    ...(onStateChange !== undefined && { onStateChange }),
   };
 }
 
@@ -206,7 +205,7 @@ export class CircuitBreaker implements Policy {
   constructor(options: CircuitBreakerOptions | undefined, defaultJudge: BreakerSettings['judge']);
   constructor(options: CircuitBreakerOptions = {}, defaultJudge = breakerVerdictOf) {
     this.#settings = checkBreaker(options, defaultJudge);
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
   }
 
   /**

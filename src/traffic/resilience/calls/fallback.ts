@@ -1,4 +1,4 @@
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { afterUserCode, hadNoEffect, isDefiniteRefusal } from '../../../base/core/outcome.ts';
 import { ignoreRejection, isPromise } from '../../../base/core/callback-results.ts';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
@@ -54,11 +54,11 @@ export class Fallback<Result> implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: FallbackOptions<Result>) {
-    const { use, useWhenRefused = use, maxConcurrent } = checkOptions('options', options, 'an object with use');
+    const { use, useWhenRefused = use, maxConcurrent } = options;
     checkOptionKeys('Fallback', options, 'use useWhenRefused applies maxConcurrent');
-    this.#use = checkFunction('use', use);
-    this.#useWhenRefused = checkFunction('useWhenRefused', useWhenRefused);
-    this.#applies = checkFunction('applies', options.applies ?? ((error) => !isCallersMistake(error)));
+    this.#use = use;
+    this.#useWhenRefused = useWhenRefused;
+    this.#applies = options.applies ?? ((error) => !isCallersMistake(error));
     this.#maxConcurrent =
       maxConcurrent === undefined ? Infinity : checkNumber('maxConcurrent', maxConcurrent, { min: 1 });
   }

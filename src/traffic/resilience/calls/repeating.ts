@@ -4,7 +4,6 @@
  */
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
-import { checkFunction } from '../../../base/core/options.ts';
 import { hadNoEffect, saysFailed } from '../../../base/core/outcome.ts';
 import { isBadArgument, isCallersMistake, isFinalError, isSameEverywhere } from '../verdict.ts';
 
@@ -54,7 +53,6 @@ export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
 
 /** Validates the rules, and returns them. @throws InvalidOptionError */
 export function checkRepeatRules(rules: RepeatRules): RepeatRules {
-  if (rules.wasNotDone !== undefined) checkFunction('wasNotDone', rules.wasNotDone);
   return rules;
 }
 

@@ -1,10 +1,10 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
-import { checkAtLeast, checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkAtLeast, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
-import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.ts';
 import { classifyResult, discard, requestedWaitOf, returnedFailureOf } from '../http-answers.ts';
 import { signalOf, type CallOptions, type Policy, type Task, type RefusedError } from '../policy.ts';
@@ -96,19 +96,16 @@ export class Retry implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: RetryOptions = {}) {
-    this.#rules = checkRepeatRules(checkOptions('options', options));
+    this.#rules = checkRepeatRules(options);
     checkOptionKeys('Retry', options, OPTION_KEYS);
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     const maxAttempts = (this.#maxAttempts = options.maxAttempts ?? 3);
     if (maxAttempts !== Infinity) checkNumber('maxAttempts', maxAttempts, { min: 1 });
     this.#onRetry = options.onRetry;
     this.#budget = options.budget;
     if (this.#budget !== undefined && typeof (this.#budget as Partial<RetryBudget> | null)?.withdraw !== 'function')
       throw new InvalidOptionError('budget', this.#budget, 'a RetryBudget');
-    this.#isRetryable = checkFunction(
-      'isRetryable',
-      options.isRetryable ?? ((error) => isWorthRepeating(error, options)),
-    );
+    this.#isRetryable = options.isRetryable ?? ((error) => isWorthRepeating(error, options));
     const backoffMs = checkAtLeast('backoffMs', options.backoffMs ?? 100, 0);
     const maxBackoffMs = options.maxBackoffMs ?? Math.max(2000, backoffMs);
     this.#backOff = { backoffMs, maxBackoffMs: checkAtLeast('maxBackoffMs', maxBackoffMs, 0) };

@@ -1,8 +1,8 @@
 import { withCallerStack } from '../../../base/core/caller-stack.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { Deadlines, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
 import { trackLastError } from '../../../base/waiting/signals.ts';
 import { signalOf, type CallOptions, type Policy } from '../policy.ts';
@@ -49,12 +49,12 @@ export class TimeLimit implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: TimeLimitOptions) {
-    const { timeoutMs, scope = 'attempt' } = checkOptions('options', options, 'an object with timeoutMs');
+    const { timeoutMs, scope = 'attempt' } = options;
     checkOptionKeys('TimeLimit', options, 'timeoutMs scope clock');
     if (scope !== 'attempt' && scope !== 'total') throw new InvalidOptionError('scope', scope, "'attempt' or 'total'");
     this.kind = `${scope}-time-limit`;
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#deadlines = new Deadlines({
       clock: this.#clock,
       count: () => this.#inFlight,

@@ -2,7 +2,7 @@
  * Algorithms that adapt the limit of a `ConcurrencyLimiter` to the observed latency and dropped calls: `aimd`,
  * `gradient2` and `vegas`.
  */
-import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import { LimitSearch } from './limit-search.ts';
 import { SampleFilter } from './sample-filter.ts';
@@ -76,7 +76,7 @@ export interface AimdOptions extends LimitRange {
  * unless you raise its `timeoutMs`.
  */
 export function aimd(options: AimdOptions = {}): ConcurrencyAlgorithm {
-  const { initial, min, max } = checkRange(checkOptions('options', options));
+  const { initial, min, max } = checkRange(options);
   checkOptionKeys('aimd', options, 'initial min max timeoutMs');
   const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false });
   let limit = initial;
@@ -107,7 +107,7 @@ const LONG_TERM_WINDOWS = 600;
  * limits the loss.
  */
 export function gradient2(options: Gradient2Options = {}): ConcurrencyAlgorithm {
-  const { initial, min, max } = checkRange(checkOptions('options', options));
+  const { initial, min, max } = checkRange(options);
   checkOptionKeys('gradient2', options, 'initial min max');
   let limit = initial;
   let longTermRttMs = 0;
@@ -166,7 +166,7 @@ const [MEASURE_AFTER, MEASURE_SPREAD] = [15, 15];
  * `vegas` mistakes widely varying durations for a queue, and then rejects calls to an idle server.
  */
 export function vegas(options: VegasOptions = {}): ConcurrencyAlgorithm {
-  const { initial, min, max } = checkRange(checkOptions('options', options), 1000);
+  const { initial, min, max } = checkRange(options, 1000);
   checkOptionKeys('vegas', options, 'initial min max random');
   const random = options.random ?? systemRandom;
   let limit = initial;

@@ -1,5 +1,5 @@
 import { OverloadedError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { holdRequest } from '../../../base/waiting/index.ts';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 
@@ -36,7 +36,6 @@ export class Bulkhead implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: BulkheadOptions) {
-    checkOptions('options', options, 'an object with maxConcurrent');
     checkOptionKeys('Bulkhead', options, 'maxConcurrent maxPerKey');
     const { maxConcurrent, maxPerKey = maxConcurrent } = options;
     this.#maxConcurrent = checkNumber('maxConcurrent', maxConcurrent, { min: 1 });

@@ -1,10 +1,10 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
 import { failedBeforeSending } from '../../../base/core/network-errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { causesOf, isResourceExhausted } from '../../../base/core/reason.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { holdRequest } from '../../../base/waiting/index.ts';
 import { classifyResult, returnedFailureOf, statusOf } from '../http-answers.ts';
 import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
@@ -67,15 +67,14 @@ export class ConcurrencyLimiter implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: ConcurrencyLimiterOptions = {}) {
-    checkOptions('options', options);
     checkOptionKeys('ConcurrencyLimiter', options, 'algorithm windowMs minCalls isDrop clock');
     this.#algorithm = options.algorithm ?? gradient2();
     if (typeof (this.#algorithm as Partial<ConcurrencyAlgorithm>).update !== 'function')
       throw new InvalidOptionError('algorithm', this.#algorithm, 'a result of aimd(), vegas() or gradient2()');
     this.#windowMs = checkNumber('windowMs', options.windowMs ?? 1000, { min: 0, integer: false });
     this.#minCalls = checkNumber('minCalls', options.minCalls ?? 10, { min: 1 });
-    this.#isDrop = checkFunction('isDrop', options.isDrop ?? isOverload);
-    this.#clock = checkClock(options.clock);
+    this.#isDrop = options.isDrop ?? isOverload;
+    this.#clock = options.clock ?? systemClock;
   }
 
   /**

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import type { LimitAlgorithm, RateRule } from '../limits/algorithm.ts';
 import { gcraWithDebt } from '../limits/gcra.ts';
 import { RateLimiter, type RateLimiterOptions, type RateLimiterStatus } from '../limits/rate-limiter.ts';
@@ -45,7 +45,6 @@ export class DividedRateLimiter implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: DividedRateLimiterOptions) {
-    checkOptions('options', options, 'an object with limit and windowMs');
     checkOptionKeys('DividedRateLimiter', options, DIVIDED_KEYS);
     const { members = 1, maxMembers = 1000 } = options;
     this.#maxMembers = checkNumber('maxMembers', maxMembers, { min: 1 });
@@ -53,7 +52,7 @@ export class DividedRateLimiter implements Policy {
     const limiterOptions = pickOptions(options, 'limit windowMs burst maxKeys clock');
     this.#limiter = new RateLimiter({ ...limiterOptions, algorithm: (rule) => this.#delegatingAlgorithm(rule) });
     this.#limiter.log = options.log;
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#share = this.#shareOf(members);
   }
 

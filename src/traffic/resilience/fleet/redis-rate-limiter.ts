@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import type { RateLimitResult } from '../limits/result.ts';
 import { RedisStore } from './redis-store.ts';
 import { SHARED_KEYS, SharedRateLimiter, type SharedRateLimiterOptions } from './shared-rate-limiter.ts';
@@ -49,7 +49,6 @@ export interface RedisRateLimiterOptions extends SharedRateLimiterOptions {
 export class RedisRateLimiter extends SharedRateLimiter {
   /** @throws InvalidOptionError */
   constructor(options: RedisRateLimiterOptions) {
-    checkOptions('options', options, 'an object with redis, limit and windowMs');
     checkOptionKeys('RedisRateLimiter', options, `${SHARED_KEYS} redis keyPrefix batchSize`);
     super(options, (rule) => new RedisStore(options, rule));
   }

@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, pickOptions } from '../../../base/core/options.ts';
 import { reporter } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { checkCharge, type RateRule } from '../limits/algorithm.ts';
 import { KeyedNumbers } from '../limits/keyed-numbers.ts';
 import { readRule } from '../limits/rate-limiter.ts';
@@ -108,7 +108,7 @@ export abstract class SharedRateLimiter implements Policy {
     this.#whenUnavailable = whenAway;
     this.#fallback = new DividedRateLimiter(pickOptions(options, DIVIDED_KEYS));
     this.#refusals = new KeyedNumbers(2, REFUSAL_CACHE_MS, options.maxKeys ?? 1_000_000);
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#batcher = new ChargeBatcher({
       store,
       capacity: this.#maxDebt,

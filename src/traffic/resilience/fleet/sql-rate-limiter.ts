@@ -1,4 +1,4 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { SqlTable } from '../../../io/sql/table.ts';
 import { prefixOf } from './limit-store.ts';
@@ -37,7 +37,6 @@ export class SqlRateLimiter extends SharedRateLimiter {
 
   /** @throws InvalidOptionError */
   constructor(options: SqlRateLimiterOptions) {
-    checkOptions('options', options, 'an object with database, limit and windowMs');
     checkOptionKeys('SqlRateLimiter', options, `${SHARED_KEYS} database table`);
     const table = limitTable(options.database, options.table ?? 'quorate_rate_limits');
     super(options, (rule) => new SqlStore(table, prefixOf(rule, options.name), options));

@@ -5,7 +5,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
-import { checkClock, sha256 } from '../../../base/core/system.ts';
+import { sha256, systemClock } from '../../../base/core/system.ts';
 import { autocommitWrite } from '../../../io/sql/autocommit.ts';
 import type { Database, SqlDialect } from '../../../io/sql/database.ts';
 import { classifySqlError } from '../../../io/sql/errors.ts';
@@ -77,7 +77,7 @@ export class SqlStore implements LimitStore {
   constructor(table: SqlTable, prefix: string, options: ReportOptions & { readonly clock?: Clock }) {
     this.prefix = prefix;
     this.#table = table;
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
   }
 

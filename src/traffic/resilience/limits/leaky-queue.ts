@@ -1,8 +1,8 @@
 import { LinkedMap } from '../../../base/collections/linked-map.ts';
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, OverloadedError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { Deadlines, onDeadline, timerBackup, watchTimeout } from '../../../base/waiting/index.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { KeyedNumbers } from './keyed-numbers.ts';
@@ -72,7 +72,6 @@ export class LeakyQueue implements Policy, AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: LeakyQueueOptions) {
-    checkOptions('options', options, 'an object with limit, windowMs and maxWaitMs');
     checkOptionKeys('LeakyQueue', options, 'limit windowMs maxWaitMs maxQueued maxKeys clock');
     const limit = checkNumber('limit', options.limit, { min: 1 });
     this.#intervalMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false }) / limit;
@@ -81,7 +80,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
     this.#maxQueued = checkNumber('maxQueued', options.maxQueued ?? defaultMaxQueued, { min: 0 });
     const maxKeys = checkNumber('maxKeys', options.maxKeys ?? 1_000_000, { min: 1 });
     this.#keyTimes = new KeyedNumbers(2, Math.max(this.#intervalMs, TIMER_SLACK_MS), maxKeys);
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
     this.#deadlines = new Deadlines({
       clock: this.#clock,
       count: () => this.#queues.size,

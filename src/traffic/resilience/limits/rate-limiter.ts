@@ -1,8 +1,8 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { checkCharge, type LimitAlgorithm, type RateRule } from './algorithm.ts';
 import { withDebt, type DebtAlgorithm } from './debt.ts';
@@ -75,11 +75,11 @@ export class RateLimiter implements Policy {
     checkOptionKeys('RateLimiter', options, 'limit windowMs burst algorithm maxKeys clock');
     this.#rule = readRule(options);
     const { algorithm = gcra, maxKeys = 1_000_000 } = options;
-    this.#createAlgorithm = checkFunction('algorithm', algorithm);
+    this.#createAlgorithm = algorithm;
     this.#algorithm = algorithm(this.#rule);
     this.#maxKeys = checkNumber('maxKeys', maxKeys, { min: 1 });
     this.#keys = new KeyedNumbers(this.#algorithm.width, this.#algorithm.keepMs, maxKeys);
-    this.#clock = checkClock(options.clock);
+    this.#clock = options.clock ?? systemClock;
   }
 
   /**
@@ -232,7 +232,6 @@ function chargeKey(algorithm: DebtAlgorithm, keys: KeyedNumbers, key: string, ca
 
 /** Extracts and validates `limit`, `windowMs` and `burst`. @throws InvalidOptionError */
 export function readRule(options: RateLimiterOptions): RateRule {
-  checkOptions('options', options, 'an object with limit and windowMs');
   const limit = checkNumber('limit', options.limit, { min: 1 });
   const windowMs = checkNumber('windowMs', options.windowMs, { min: 1, integer: false });
   return { limit, windowMs, burst: checkNumber('burst', options.burst ?? limit, { min: 1 }) };

@@ -2,7 +2,7 @@ import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
 import { parseAddress } from '../../../base/core/address.ts';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
 import { isRecord } from '../../../base/core/members.ts';
-import { checkFunction, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
 import { skipsInvalid } from '../../members/follow-source.ts';
 import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.ts';
@@ -55,7 +55,7 @@ export class GrpcClient implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: GrpcClientOptions) {
-    const given = checkOptions('options', options, 'an object with servers').servers;
+    const given = options.servers;
     const servers = isRecord(given) ? Object.values(given) : given;
     checkOptionKeys('grpcClient', options, OPTION_KEYS);
     const { clock, random, balancer } = (this.#options = checkClientOptions(options, this));
@@ -88,7 +88,7 @@ export class GrpcClient implements AsyncDisposable {
    * reuse them.
    */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
-    const { name, methods, codec } = checkOptions('service', definition, 'a result of defineService()');
+    const { name, methods, codec } = definition;
     const { middleware, timeoutMs, codecs: clientCodecs, ...common } = this.#options;
     const codecs = preferredCodecs(codec, clientCodecs);
     const targets = new Map(Object.keys(methods).map((method) => [method, createTarget(codecs, name, method)]));
@@ -157,7 +157,6 @@ export class GrpcClient implements AsyncDisposable {
 
   async #send(options: AttemptsOptions, target: GrpcTarget, input: unknown, call: OutgoingCall): Promise<unknown> {
     this.#checkOpen();
-    if (call.onMetadata !== undefined) checkFunction('onMetadata', call.onMetadata);
     const items = streamsInput(call.stream)
       ? new OutgoingItems(input, (item) => encodeInput(call, target.codecs, item), call)
       : undefined;

@@ -1,6 +1,6 @@
 import type { HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkFunction, checkNumber, checkOptions, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { ReportOptions } from '../../../base/core/report.ts';
 import { checkListen } from '../../../io/transport/tcp/address.ts';
 import type { FetchHandler } from '../../http/node/fetch-listener.ts';
@@ -95,14 +95,14 @@ const OPTION_KEYS =
 
 /** Validates the server options, and applies the defaults. @throws InvalidOptionError */
 export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
-  const { tls, http } = checkOptions('options', options, 'an object with listen');
+  const { tls, http } = options;
   checkOptionKeys('openGrpcServer', options, OPTION_KEYS);
   return {
     listen: checkListen(options.listen, "such as { host: '0.0.0.0', port: 50051 }"),
     tls: tls === undefined ? undefined : checkGrpcTls(tls, 'server'),
-    http: http === undefined ? undefined : checkFunction('http', http),
+    http,
     ...checkSharedOptions(options, MAX_CALLS),
-    reflection: checkBoolean('reflection', options.reflection ?? true),
+    reflection: options.reflection ?? true,
     keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 60_000, TIMEOUT_RANGE),
     maxConnectionAgeMs: checkNumber('maxConnectionAgeMs', options.maxConnectionAgeMs ?? Infinity, TIMEOUT_RANGE),
     delayMs: checkNumber('delayMs', options.delayMs ?? 0, { min: 0, integer: false }),

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { formatAddress } from '../../../base/core/address.ts';
 import { isInstance } from '../../../base/core/copies.ts';
 import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
-import { checkBoolean, pickOptions } from '../../../base/core/options.ts';
+import { pickOptions } from '../../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { onAbort, waitAtMost } from '../../../base/waiting/index.ts';
 import { listen } from '../../../io/transport/tcp/address.ts';
@@ -134,7 +134,7 @@ export class GrpcServer implements AsyncDisposable {
    */
   setServing(isServing: boolean, service = ''): void {
     if (typeof service !== 'string') throw new InvalidOptionError('service', service, 'the name of a service');
-    this.#health.set(service, checkBoolean('isServing', isServing));
+    this.#health.set(service, isServing);
   }
 
   /** Replaces the certificates. Only new connections use them. @throws InvalidOptionError */

@@ -3,15 +3,9 @@ import { isOwnTimeout, withCallerStack } from '../../../base/core/caller-stack.t
 import type { Clock } from '../../../base/core/clock.ts';
 import type { Codec } from '../../../base/core/codec.ts';
 import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import {
-  checkFunction,
-  checkLiveList,
-  checkNumber,
-  checkOptionKeys,
-  checkOptions,
-} from '../../../base/core/options.ts';
+import { checkLiveList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { Interruptible, onAbort, unlessAborted, watchTimeout } from '../../../base/waiting/index.ts';
 import type { Fetch } from '../../http/balanced-fetch.ts';
 import { callTimeouts } from '../../http/failed-calls.ts';
@@ -96,12 +90,11 @@ export interface HttpClient {
  * @throws InvalidOptionError
  */
 export function httpClient(options: HttpClientOptions): HttpClient {
-  const { fetch, prefix = '', type = JSON_TYPE } = checkOptions('options', options, 'an object with fetch');
+  const { fetch, prefix = '', type = JSON_TYPE } = options;
   checkOptionKeys('httpClient', options, 'fetch prefix middleware timeoutMs type codecs clock');
-  checkFunction('fetch', fetch);
   const common = COMMON_CODECS.get(type);
   if (common === undefined) throw new InvalidOptionError('type', type, [...COMMON_CODECS.keys()].join(' or '));
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   const codecs = checkCodecs(options.codecs);
   const negotiation = new Negotiation(codecs, clock);
   const sender: SendSettings = { fetch, prefix, clock, negotiation, common: { type, input: common, output: common } };

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { reporter, type LogOptions } from '../../../base/core/report.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { CallLimit } from '../call-limit.ts';
@@ -85,7 +85,7 @@ export function httpHandler(
   server: RpcServer,
   options: HttpHandlerOptions = {},
 ): (request: Request, frameworkRequest?: unknown) => Promise<Response> {
-  const { challenge = 'Bearer' } = checkOptions('options', options);
+  const { challenge = 'Bearer' } = options;
   checkOptionKeys('httpHandler', options, 'prefix maxBodyBytes maxCalls challenge onError log');
   const prefix = checkPrefix(options.prefix);
   if (typeof challenge !== 'string' || !/^[!-~][ -~]*$/.test(challenge)) {

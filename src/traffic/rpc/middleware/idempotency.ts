@@ -8,9 +8,9 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { crc32 } from '../../../base/core/crc32.ts';
 import { describeValue, InvalidOptionError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
-import { checkFunction, checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { isPromise } from '../../../base/core/callback-results.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { abortErrorOf, type CallContext, type ServedCall } from '../call-context.ts';
 import type { Middleware } from '../middleware.ts';
 import { StoredKeys, type IdempotencyStore } from './stored-keys.ts';
@@ -74,13 +74,12 @@ function checkOwner(owner: unknown): string | number {
  * @throws InvalidOptionError
  */
 export function idempotencyKeys(options: IdempotencyKeysOptions): Middleware<CallContext> {
-  const { store, owner } = checkOptions('options', options, 'an object with store and owner');
+  const { store, owner } = options;
   checkOptionKeys('idempotencyKeys', options, 'store owner ttlMs clock');
   if (typeof (Object(store) as Partial<IdempotencyStore>).put !== 'function')
     throw new InvalidOptionError('store', store, 'a store that all servers share, such as app.store');
-  checkFunction('owner', owner, "a function that returns the id of a call's user");
   const ttlMs = checkNumber('ttlMs', options.ttlMs ?? 86_400_000, { min: 1, integer: false });
-  const keys = new StoredKeys(store, checkClock(options.clock ?? store.clock), ttlMs);
+  const keys = new StoredKeys(store, options.clock ?? store.clock ?? systemClock, ttlMs);
   const codec = messagePackCodec();
 
   return (next) => (input, callContext) => {

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { isPromise } from '../../../base/core/callback-results.ts';
 import type { Policy } from '../../resilience/policy.ts';
 import type { CallContext } from '../call-context.ts';
@@ -20,7 +20,7 @@ export interface LimitedOptions {
  * @throws InvalidOptionError
  */
 export function limited(policy: Policy, options: LimitedOptions = {}): Middleware<CallContext> {
-  const { key, priority } = checkOptions('options', options);
+  const { key, priority } = options;
   checkOptionKeys('limited', options, 'key priority');
   if (typeof (Object(policy) as Partial<Policy>).run !== 'function') {
     throw new InvalidOptionError('policy', policy, 'an object with run, such as a RateLimiter of quorate/resilience');

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { checkFunction, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { isError, reasonOf } from '../../../base/core/reason.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { recorder, rejectionReporter, whenEnded, type CommonMiddleware } from '../middleware.ts';
 
 /** The log record of a call. All fields except `error` are plain data. */
@@ -40,8 +40,7 @@ export interface LoggingOptions {
  * a promise that rejects, the process gets a warning.
  */
 export function logging(write: (record: CallRecord) => void, options: LoggingOptions = {}): CommonMiddleware {
-  checkFunction('write', write);
-  const clock = checkClock(checkOptionKeys('logging', options, 'clock').clock);
+  const clock = checkOptionKeys('logging', options, 'clock').clock ?? systemClock;
   const reportRejection = rejectionReporter('logging');
   return recorder((next) => (input, call) => {
     const start = clock.now();

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { DURATIONS_MS } from '../../../base/core/durations.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
-import { checkClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../base/core/system.ts';
 import { recorder, whenEnded, type Call, type CommonMiddleware } from '../middleware.ts';
 
 /** The counters of {@link callMetrics} for one method. */
@@ -62,7 +62,7 @@ class Counts {
  * `status()`.
  */
 export function callMetrics(options: { readonly clock?: Clock } = {}): CallMetrics {
-  const clock = checkClock(checkOptionKeys('callMetrics', options, 'clock').clock);
+  const clock = checkOptionKeys('callMetrics', options, 'clock').clock ?? systemClock;
   const methods = new Map<string, Counts>();
   const countsOf = ({ service, method }: Call): Counts =>
     methods.getOrInsertComputed(`${service}/${method}`, () => new Counts());

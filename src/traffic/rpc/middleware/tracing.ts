@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { checkClock, systemRandom } from '../../../base/core/system.ts';
+import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { recorder, rejectionReporter, whenEnded, type Call, type CommonMiddleware } from '../middleware.ts';
 import { formatTraceparent, randomId, extractParent, type TraceContext } from '../trace-context.ts';
 
@@ -47,9 +47,9 @@ export interface TracingOptions {
  * see calls that were refused before the middleware.
  */
 export function tracing(options: TracingOptions = {}): CommonMiddleware {
-  const { onSpan, isSampled = () => true, random = systemRandom } = checkOptions('options', options);
+  const { onSpan, isSampled = () => true, random = systemRandom } = options;
   checkOptionKeys('tracing', options, 'onSpan isSampled random clock');
-  const clock = checkClock(options.clock);
+  const clock = options.clock ?? systemClock;
   const reportRejection = rejectionReporter('tracing');
   return recorder((next) => (input, call) => {
     const { metadata } = call;

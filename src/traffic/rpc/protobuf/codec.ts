@@ -1,6 +1,6 @@
 import type { Codec } from '../../../base/core/codec.ts';
 import { InvalidOptionError, isQuorateError, MalformedError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.ts';
 import { protoJsonCodec } from './json/codec.ts';
@@ -57,7 +57,7 @@ export interface ProtobufOptions {
  */
 export function protobufCodec(root: ProtobufRoot, options: ProtobufOptions = {}): CallCodec {
   checkRoot(root);
-  checkOptionKeys('protobufCodec', checkOptions('options', options), 'int64 keepUnknownFields');
+  checkOptionKeys('protobufCodec', options, 'int64 keepUnknownFields');
   const decodeOptions = { ...decodeOptionsOf(options), fillsOptional: true };
   return {
     type: PROTOBUF_TYPE,
@@ -81,7 +81,7 @@ export function checkRoot(root: ProtobufRoot): void {
 /** Validates the decoding options, and applies the defaults. @throws InvalidOptionError */
 export function decodeOptionsOf({ int64 = 'number', keepUnknownFields = true }: ProtobufOptions): ProtoDecodeOptions {
   if (!['number', 'bigint'].includes(int64)) throw new InvalidOptionError('int64', int64, "'number' or 'bigint'");
-  return { int64, keepUnknownFields: checkBoolean('keepUnknownFields', keepUnknownFields) };
+  return { int64, keepUnknownFields };
 }
 
 export function servicesIn(root: ProtobufRoot): Service[] {

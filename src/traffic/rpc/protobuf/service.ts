@@ -1,7 +1,7 @@
 import type { Codec } from '../../../base/core/codec.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
-import { checkOptionKeys, checkOptions, checkRecord } from '../../../base/core/options.ts';
+import { checkOptionKeys, checkRecord } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { checkSchema, type SchemaResult } from '../../../base/core/standard-schema.ts';
 import { PROTOBUF_TYPE, type MethodCodecs } from '../codecs.ts';
@@ -102,7 +102,7 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
   options: ProtobufServiceOptions<M> = {},
 ): ServiceDefinition<M> {
   checkRoot(root);
-  checkOptionKeys('protobufService', checkOptions('options', options), 'int64 keepUnknownFields methods');
+  checkOptionKeys('protobufService', options, 'int64 keepUnknownFields methods');
   const decodeOptions = decodeOptionsOf(options);
   const service = findService(root, name);
   const declared = methodsOf(service);

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { formatAddress, parseAddress } from '../../../base/core/address.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkNumber, checkOptionKeys, checkOptions, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { canonicalIp } from '../../../base/id/ip.ts';
 import type { Balancer } from '../../balancer/balancer.ts';
 import { checkEmpty } from '../../balancer/checks.ts';
@@ -112,7 +112,6 @@ export type TcpProxySettings = Required<
 
 /** Validates the proxy's options, and applies the defaults. @throws InvalidOptionError */
 export function resolveSettings(options: TcpProxyOptions): TcpProxySettings {
-  checkOptions('options', options, 'an object with servers');
   checkOptionKeys('tcpProxy', options, OPTION_KEYS);
   const proxyProtocol = options.proxyProtocol ?? false;
   if (![1, 2, false].includes(proxyProtocol))
@@ -148,7 +147,7 @@ export function parseName(option: string, server: unknown): string {
 }
 
 function resolveBalancer({ sticky, balancer }: TcpProxyOptions): TcpProxyOptions['balancer'] {
-  if (!checkBoolean('sticky', sticky ?? false))
+  if (!(sticky ?? false))
     return balancer && checkEmpty('balancer', balancer, 'an empty balancer; list the servers in the option servers');
   if (balancer) throw new InvalidOptionError('balancer', balancer, 'left out with sticky, which picks by a hash');
   return undefined;
@@ -163,8 +162,7 @@ function createChecks({
   proxyProtocol,
 }: TcpProxyOptions): HealthChecksOptions | IsHealthyOptions | undefined {
   if (checks === false) return undefined;
-  const checkSettings =
-    checks === true ? {} : checkOptions('checks', checks, 'true, or an object with options of HealthChecks');
+  const checkSettings = checks === true ? {} : checks;
   const header = proxyProtocol ? formatProxyHeader(proxyProtocol) : undefined;
   if (checkSettings.isHealthy !== undefined) return { ...checkSettings, isHealthy: checkSettings.isHealthy };
   return { ...checkSettings, check: checkSettings.check ?? connectCheck(createTargetResolver(undefined), header) };

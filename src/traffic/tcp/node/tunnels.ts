@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Cancel } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
-import { checkOptions } from '../../../base/core/options.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
 import { onAbort, waitAtMost } from '../../../base/waiting/index.ts';
 import type { ServerPool } from '../../http/server-pool.ts';
@@ -60,7 +59,7 @@ export class Tunnels {
   }
 
   async drain(server: string, options: { readonly timeoutMs?: number } = {}): Promise<void> {
-    await this.pool.drain(server, checkOptions('options', options, 'an object with timeoutMs'));
+    await this.pool.drain(server, options);
   }
 
   close(): Promise<void> {

@@ -1,7 +1,7 @@
 /** Failback returns leadership to a preferred member once that member has recovered and stayed healthy for a while. */
 import type { Clock } from '../../../../base/core/clock.ts';
 import { checkNodeId, type NodeId } from '../../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../../base/core/options.ts';
 import { reporter, createWarnOnce, type ReportOptions } from '../../../../base/core/report.ts';
 import type { LeaderLogState } from '../state.ts';
 import type { LeaderLogStatus } from './status.ts';
@@ -27,7 +27,6 @@ export function resolveFailback(
   electionTimeoutMs: number,
 ): Required<FailbackOptions> | null {
   if (options === undefined) return null;
-  checkOptions('failback', options, "an object with the id of the preferred member, such as { to: 'a' }");
   const { to, afterMs = 30 * electionTimeoutMs } = checkOptionKeys('failback', options, 'to afterMs');
   return {
     to: checkNodeId('failback.to', to),

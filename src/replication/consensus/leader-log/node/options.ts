@@ -1,4 +1,4 @@
-import { checkBoolean, defaultUpTo } from '../../../../base/core/options.ts';
+import { defaultUpTo } from '../../../../base/core/options.ts';
 import { systemSeed } from '../../../../base/core/system.ts';
 import type { Channel } from '../../../../base/core/transport.ts';
 import { groupChannelName, resolveSizeOption, maxPayloadBytes } from '../../../../io/driver/group.ts';
@@ -91,7 +91,7 @@ export function resolveLeaderLogNodeOptions<
     maxAppendBytes: resolveSizeOption('maxAppendBytes', options, machineOptions, maxPayloadBytes(channel)),
     snapshotChunkBytes: resolveSizeOption('snapshotChunkBytes', options, machineOptions, maxPayloadBytes(channel)),
   };
-  const forwardProposals = checkBoolean('forwardProposals', options.forwardProposals ?? false);
+  const forwardProposals = options.forwardProposals ?? false;
   const failback = resolveFailback(options.failback, tuning.electionTimeoutMs);
   return { ...nodeOptions, protocol, tuning, channel, forwardProposals, failback };
 }

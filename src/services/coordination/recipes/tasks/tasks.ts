@@ -1,6 +1,6 @@
 import type { UnlessMethods } from '../../../../base/codec/stored-json.ts';
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../../base/core/options.ts';
 import { checkHandler } from '../../../../base/core/callback-results.ts';
 import { type LogOptions, type Report } from '../../../../base/core/report.ts';
 import { systemRandom } from '../../../../base/core/system.ts';
@@ -135,7 +135,7 @@ export class Tasks<Input = unknown, Result = unknown> {
    * @throws QuorateError with code `no-fencing` if the store gives no fencing tokens and `unsafe` is not set
    */
   constructor(store: CoordinationStore, name: string, options: TasksOptions = {}) {
-    const { ttlMs = 15_000, maxTasks = 100_000, unsafe = false } = checkOptions('options', options);
+    const { ttlMs = 15_000, maxTasks = 100_000, unsafe = false } = options;
     const { maxAttempts = 5, retryMs = 1000, keepMs = 3_600_000, keepFailedMs = 2_592_000_000 } = options;
     const { random = randomOf(store) ?? systemRandom } = options;
     checkOptionKeys(
@@ -173,12 +173,7 @@ export class Tasks<Input = unknown, Result = unknown> {
    * if the task exceeds the store's size limit for a value
    */
   async add(id: string, input: Input, options: AddTaskOptions = {}): Promise<boolean> {
-    const { runAt = this.#table.now() } = checkOptionKeys(
-      'add',
-      checkOptions('options', options),
-      'runAt signal',
-      this.#table.owner,
-    );
+    const { runAt = this.#table.now() } = checkOptionKeys('add', options, 'runAt signal', this.#table.owner);
     if (typeof id !== 'string' || id === '') throw new InvalidOptionError('id', id, 'a non-empty string');
     const due = Math.ceil(checkNumber('runAt', Number(runAt), { min: 0, max: 1e15, integer: false }));
     const copy = copyAsStored('input', input);
@@ -210,7 +205,7 @@ export class Tasks<Input = unknown, Result = unknown> {
       UnlessMethods<Result, 'a result is stored as JSON: declare it as plain data and dates'>,
     options: WorkOptions = {},
   ): Promise<void> {
-    const { concurrency = 1, timeoutMs = Infinity, signal } = checkOptions('options', options);
+    const { concurrency = 1, timeoutMs = Infinity, signal } = options;
     checkOptionKeys('work', options, 'concurrency timeoutMs signal', this.#table.owner);
     checkHandler('handler', handler);
     checkNumber('concurrency', concurrency, { min: 1, max: 1000 });
@@ -244,12 +239,7 @@ export class Tasks<Input = unknown, Result = unknown> {
    * them.
    */
   async failed(options: ListOptions = {}): Promise<readonly TaskStatus[]> {
-    const { limit = 100, signal } = checkOptionKeys(
-      'failed',
-      checkOptions('options', options),
-      'limit signal',
-      this.#table.owner,
-    );
+    const { limit = 100, signal } = checkOptionKeys('failed', options, 'limit signal', this.#table.owner);
     const ids = await this.#table.listFailedIds({ limit, signal });
     const tasks = await Promise.all(ids.map((id) => this.get(id, { signal })));
     return tasks.filter((task) => task?.state === 'failed') as readonly TaskStatus[];

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../../base/core/clock.ts';
 import { checkNumber } from '../../../../base/core/options.ts';
-import { checkClock, systemRandomId } from '../../../../base/core/system.ts';
+import { systemRandomId, systemClock } from '../../../../base/core/system.ts';
 import type { StreamEngine } from '../../../../services/stream/engine.ts';
 import { skippableCase, skipUnless, type ConformanceCase } from '../case.ts';
 import { StreamFixture, type StreamTest } from './fixture.ts';
@@ -54,7 +54,7 @@ export interface StreamEngineSetup {
 export function streamEngineCases(setup: StreamEngineSetup): readonly ConformanceCase[] {
   const timeoutMs = checkNumber('timeoutMs', setup.timeoutMs ?? 60_000, { min: 1, integer: false });
   const partitions = checkNumber('partitions', setup.partitions ?? 2, { min: 2 });
-  const fixtureOptions = { clock: checkClock(setup.clock), timeoutMs: timeoutMs / 2, partitions };
+  const fixtureOptions = { clock: setup.clock ?? systemClock, timeoutMs: timeoutMs / 2, partitions };
   const test: StreamTest = (name, run, requiredCapability) =>
     skippableCase(name, timeoutMs, async () => {
       const storage = await setup.place();

@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../../base/core/options.ts';
 import { checkToken } from '../../keys/http-request.ts';
 import type { Signer } from './cookie-token.ts';
 import { checkWhenUnavailable, type WhenUnavailable } from './when-unavailable.ts';
@@ -102,7 +102,6 @@ const INSERT_ONLY = [
 /** Validates the options of `CookieSessions`. @throws InvalidOptionError */
 export function checkCookieOptions(options: CookieSessionsOptions): void {
   checkOptionKeys('CookieSessions', options, OPTION_KEYS);
-  checkOptions('options', options, 'an object with a name');
   const { name, mode = 'insert', signer, maxIdleMs, maxLifeMs, whenUnavailable = 'another' } = options;
   checkToken('name', name);
   if (signer !== undefined && (typeof signer?.sign !== 'function' || typeof signer.verify !== 'function'))

@@ -1,10 +1,10 @@
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { checkBoolean, checkList } from '../../../../base/core/options.ts';
+import { checkList } from '../../../../base/core/options.ts';
 import { systemClock } from '../../../../base/core/system.ts';
 import { checkSignal } from '../../../../base/waiting/index.ts';
 import type { WaitOptions } from '../../../resilience/policy.ts';
 import type { Balancer, Lease, PickView } from '../../balancer.ts';
-import { checkBalancer, checkFunction, hasNode } from '../../checks.ts';
+import { checkBalancer, hasNode } from '../../checks.ts';
 import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.ts';
 import { pickNodeWithView, pickWithView } from '../../pick-view.ts';
 import { effectiveState } from '../effective-state.ts';
@@ -119,13 +119,13 @@ export class CookieSessions<Context = void> {
     this.#name = name;
     this.#mode = mode;
     this.#throwsIfUnavailable = options.whenUnavailable === 'refuse';
-    this.#indirect = checkBoolean('indirect', options.indirect ?? true);
-    this.#preserve = checkBoolean('preserve', options.preserve ?? false);
+    this.#indirect = options.indirect ?? true;
+    this.#preserve = options.preserve ?? false;
     this.#maxIdleMs = maxIdleMs;
     this.#maxLifeMs = maxLifeMs;
     this.#attributes = mode === 'insert' ? cookieAttributes(options) : '';
-    this.#wall = checkFunction('wall', options.wall ?? (() => systemClock.wall()));
-    this.#ids = new ServerIdMap(balancer, checkFunction('idOf', options.idOf ?? nameAsId));
+    this.#wall = options.wall ?? (() => systemClock.wall());
+    this.#ids = new ServerIdMap(balancer, options.idOf ?? nameAsId);
     const hasTimestamps = maxIdleMs < Infinity || maxLifeMs < Infinity;
     this.#tokens = new CookieTokens(`quorate ${mode} ${name}`, hasTimestamps, signer);
   }

@@ -1,11 +1,10 @@
 import { LinkedMap } from '../../../../base/collections/linked-map.ts';
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { checkBoolean, checkNumber, checkOptions } from '../../../../base/core/options.ts';
+import { checkNumber } from '../../../../base/core/options.ts';
 import { checkSync } from '../../../../base/core/callback-results.ts';
 import { systemNow } from '../../../../base/core/system.ts';
 import { hashKey32 } from '../../../../base/hashing/key.ts';
 import { observeLease, type Balancer, type Lease, type RequestResult, type PickView } from '../../balancer.ts';
-import { checkFunction } from '../../checks.ts';
 import { isUp } from '../../reasons.ts';
 import { Layer, forbidInside } from '../layer.ts';
 import {
@@ -151,15 +150,14 @@ export class SessionTable<Context> extends Layer<Context> {
     super(inner);
     const reason = 'the inner table would never be used; use one table, with a key made of both';
     forbidInside(SessionTable, inner, SessionTable, reason);
-    checkOptions('options', options);
     const { key, idleMs = 1_800_000, maxSessions = 100_000, whenUnavailable = 'another', now = systemNow } = options;
     const { keepWhileOpen = false } = options;
-    this.#key = checkFunction('key', key, 'a function that returns the key of a request');
+    this.#key = key;
     this.#idleMs = checkNumber('idleMs', idleMs, { min: 1, integer: false });
     this.#maxSessions = checkNumber('maxSessions', maxSessions, { min: 1 });
-    this.#keepWhileOpen = checkBoolean('keepWhileOpen', keepWhileOpen);
+    this.#keepWhileOpen = keepWhileOpen;
     this.#throwsIfUnavailable = checkWhenUnavailable(whenUnavailable) === 'refuse';
-    this.#now = checkFunction('now', now);
+    this.#now = now;
   }
 
   /**

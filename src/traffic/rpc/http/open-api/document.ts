@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { checkFunction, checkList, checkOptionKeys, checkOptions } from '../../../../base/core/options.ts';
+import { checkList, checkOptionKeys } from '../../../../base/core/options.ts';
 import { reasonOf } from '../../../../base/core/reason.ts';
 import { isUnchecked, NO_INPUT, NO_OUTPUT, type AnySchema, type ServiceDefinition } from '../../contract.ts';
 import { toJsonText } from '../../json.ts';
@@ -103,11 +103,7 @@ function checkOpenApiOptions(options: OpenApiOptions): Pick<OpenApiOptions, 'toJ
   servers: OpenApiObject[] | undefined;
   prefix: string;
 } {
-  const { title, version, description, servers, toJsonSchema } = checkOptions(
-    'options',
-    options,
-    'an object with title and version',
-  );
+  const { title, version, description, servers, toJsonSchema } = options;
   checkOptionKeys('openApiOf', options, 'title version description prefix servers toJsonSchema');
   const info = { title: checkString('title', title), version: checkString('version', version) };
   return {
@@ -115,7 +111,7 @@ function checkOpenApiOptions(options: OpenApiOptions): Pick<OpenApiOptions, 'toJ
     servers:
       servers && checkList('servers', servers, 'URLs').map((url) => ({ url: checkString('a URL in servers', url) })),
     prefix: checkPrefix(options.prefix),
-    ...(toJsonSchema !== undefined && { toJsonSchema: checkFunction('toJsonSchema', toJsonSchema) }),
+    ...(toJsonSchema !== undefined && { toJsonSchema }),
   };
 }
 
