@@ -18,6 +18,13 @@ export class Lifetime {
     this.#subject = subject;
   }
 
+  /** Runs the last steps that open a part with one resource, and closes that resource if they fail. */
+  static closeOnFailure<Part>(resource: { close(): unknown }, open: () => Promise<Part>): Promise<Part> {
+    const lifetime = new Lifetime('the part');
+    lifetime.own(resource);
+    return lifetime.open(open);
+  }
+
   /** Whether `close` was called. It is already true while the callback of `close` runs. */
   get isClosed(): boolean {
     return this.#closing !== undefined;

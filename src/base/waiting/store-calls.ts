@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from '../core/clock.ts';
 import { ClosedError } from '../core/errors.ts';
+import { Lifetime } from './lifetime.ts';
 import { onDeadline } from './timers.ts';
 import { CLOSE_MS, DRAIN_MS } from './work.ts';
 
@@ -14,7 +15,7 @@ export class StoreCalls {
   /** The function that rejects each pending call. */
   readonly #pending = new Set<(error: unknown) => void>();
   readonly #abandoned = new AbortController();
-  #closing: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the store');
   #onIdle: (() => void) | undefined;
   #cancelTimeout: Cancel | undefined;
 
@@ -46,10 +47,13 @@ export class StoreCalls {
 
   /** Starts to limit the calls. Resolves when no call is pending, and does not keep the process alive. */
   close(): Promise<void> {
-    return (this.#closing ??= new Promise((resolve) => {
-      this.#onIdle = resolve;
-      this.#restartTimeout();
-    }));
+    return this.#lifetime.close(
+      () =>
+        new Promise<void>((resolve) => {
+          this.#onIdle = resolve;
+          this.#restartTimeout();
+        }),
+    );
   }
 
   #restartTimeout(): void {

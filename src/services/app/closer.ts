@@ -1,3 +1,4 @@
+import { Lifetime } from '../../base/waiting/index.ts';
 import type { AppEngine } from './app.ts';
 
 /**
@@ -8,10 +9,8 @@ export function createEngineCloser(
   { jobs, streams, store }: Pick<AppEngine, 'jobs' | 'streams' | 'store'>,
   closeShared?: () => Promise<void>,
 ): () => Promise<void> {
-  let closing: Promise<unknown> | undefined;
-  return async () => {
-    await (closing ??= Promise.all([jobs.close(), streams.close()])
-      .finally(() => store.close())
-      .finally(closeShared));
-  };
+  const lifetime = new Lifetime('the app');
+  if (closeShared !== undefined) lifetime.defer(closeShared);
+  lifetime.own(store);
+  return () => lifetime.close(() => Promise.all([jobs.close(), streams.close()]));
 }

@@ -1,8 +1,9 @@
 import { evictOldest } from '../../base/collections/evict.ts';
-import { sharedWeakMap } from '../../base/core/copies.ts';
+import { INTERNALS } from '../../base/core/copies.ts';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import { pickOptions } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
+import { Lifetime } from '../../base/waiting/index.ts';
 import { outageOf } from '../../io/client/outage.ts';
 import type { AnyState } from '../../replication/state/define.ts';
 import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.ts';
@@ -26,15 +27,13 @@ export interface AppParts {
   readonly limiters: Map<string, { readonly name: string; readonly limiter: SharedRateLimiter }>;
 }
 
-const partsByApp = /* @__PURE__ */ sharedWeakMap<object, AppParts>('partsByApp');
-
 /** The parts of an app, for inspection and metrics; `undefined` for any other object. */
-export const partsOf = (app: object): AppParts | undefined => partsByApp.get(app);
+export const partsOf = (app: object): AppParts | undefined => (app as { readonly [INTERNALS]?: AppParts })[INTERNALS];
 
 /** Creates an app from the parts of an engine. @throws InvalidOptionError */
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): RunningApp<State> {
   const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
-  let closing: Promise<void> | undefined;
+  const lifetime = new Lifetime('the app');
   let state: AppStatus['state'] = 'open';
   const startSagas = (): Coordinator => {
     if (engine.transactions === undefined) throw sagasUnsupportedError();
@@ -54,12 +53,14 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     close: () => {
       // If `close` is called from code that holds a lock, do not wait for that code: it may be awaiting `close`.
       holdersOf(engine.store).exemptCaller();
-      if (state === 'open') state = 'draining';
-      return (closing ??= close(parts).finally(() => (state = 'closed')));
+      return lifetime.close(() => {
+        state = 'draining';
+        return close(parts).finally(() => (state = 'closed'));
+      });
     },
     [Symbol.asyncDispose]: () => app.close(),
   };
-  partsByApp.set(app, parts);
+  Object.defineProperty(app, INTERNALS, { value: parts });
   // Reading `app.sagas` starts the coordinator. Make the getter non-enumerable, so that spreading the app does not.
   return Object.defineProperty(app, 'sagas', { enumerable: false });
 }

@@ -1,9 +1,9 @@
 import type { Clock } from '../../base/core/clock.ts';
+import { INTERNALS } from '../../base/core/copies.ts';
 import { waitAtMost } from '../../base/waiting/timeout.ts';
 import { closeAfterDrain, CLOSE_MS, DRAIN_MS, workOf } from '../../base/waiting/work.ts';
 import { beginDrain, drainStore } from '../coordination/drain.ts';
 import type { CoordinationStore } from '../coordination/store.ts';
-import { flushDeadlines } from '../engine-client/link.ts';
 import type { Jobs } from '../jobs/jobs.ts';
 import type { Streams } from '../stream/streams.ts';
 import type { Coordinator } from '../transaction/coordinator/coordinator.ts';
@@ -24,7 +24,7 @@ export function drainApp({ store, jobs, streams, sagas }: DrainTargets): Promise
   const { clock } = store;
   const deadline = clock.now() + DRAIN_MS;
   // Pending writes of jobs and streams share this deadline, instead of each engine waiting anew when it closes.
-  for (const { engine } of [jobs, streams]) flushDeadlines.set(engine, deadline);
+  for (const part of [jobs, streams]) part[INTERNALS].flushDeadline = deadline;
   const owners = [store, jobs.engine, streams.engine, sagas];
   const drain = async (): Promise<void> => {
     await drainStore(store, owners, deadline);

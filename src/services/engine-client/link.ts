@@ -3,7 +3,6 @@
  * the workers and consumers that use it.
  */
 import type { Clock } from '../../base/core/clock.ts';
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
 import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
 import { checkNumber, pickOptions } from '../../base/core/options.ts';
@@ -24,6 +23,7 @@ import {
   waitAtMost,
   withAnySignal,
   withTimeout,
+  Lifetime,
 } from '../../base/waiting/index.ts';
 import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.ts';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.ts';
@@ -77,12 +77,6 @@ export interface Part {
 }
 
 /**
- * The shutdown deadline for each engine of a closing app. Past the deadline, `close` keeps waiting for pending writes
- * only as long as the engine keeps responding.
- */
-export const flushDeadlines = /* @__PURE__ */ sharedWeakMap<object, number>('flushDeadlines');
-
-/**
  * A process's client of a job or stream engine. It provides the retries, timeouts, ids and shutdown that all users of
  * the engine share.
  */
@@ -95,9 +89,15 @@ export class Link<Engine extends LinkedEngine> {
   readonly warnOnce: WarnOnce;
   readonly timeoutMs: number;
   readonly pollMs: number;
+  /**
+   * The shutdown deadline of the app that owns the link. Past the deadline, `close` keeps waiting for pending writes
+   * only as long as the engine keeps responding.
+   */
+  flushDeadline = Infinity;
   readonly #ownerName: string;
+  readonly #lifetime: Lifetime;
   readonly #parts = new Set<Part>();
-  readonly #closed = new AbortController();
+  readonly #callsEnded = new AbortController();
   readonly #idPrefix: string;
   readonly #backgroundTimeout: AdaptiveTimeout;
   readonly #outage: Outage;
@@ -105,7 +105,6 @@ export class Link<Engine extends LinkedEngine> {
   #idCount = 0;
   /** When the engine last answered. Tracked only while the link is closing. */
   #answeredAt = -Infinity;
-  #closing: Promise<void> | undefined;
 
   /**
    * @param owner - the name used in `ClosedError` messages
@@ -114,6 +113,7 @@ export class Link<Engine extends LinkedEngine> {
   constructor(owner: string, engine: Engine, options: LinkOptions) {
     const { timeoutMs = 30_000, pollMs = engine.caps.wakes ? 5000 : 250, random } = options;
     this.#ownerName = owner;
+    this.#lifetime = new Lifetime(owner);
     this.engine = engine;
     this.#outage = outageOf(engine);
     this.clock = options.clock ?? systemClock;
@@ -129,7 +129,7 @@ export class Link<Engine extends LinkedEngine> {
 
   /** Aborts when the engine is about to close. */
   get closed(): AbortSignal {
-    return this.#closed.signal;
+    return this.#callsEnded.signal;
   }
 
   /**
@@ -177,14 +177,14 @@ export class Link<Engine extends LinkedEngine> {
    * @throws ClosedError
    */
   adopt(part: Part): () => void {
-    if (this.#closing !== undefined) throw new ClosedError(this.#ownerName);
+    this.#lifetime.requireOpen();
     this.#parts.add(part);
     return () => void this.#parts.delete(part);
   }
 
   /** @internal */
   get isClosing(): boolean {
-    return this.#closing !== undefined;
+    return this.#lifetime.isClosed;
   }
 
   /** Makes one attempt of a background request, which does not keep the process alive. */
@@ -239,7 +239,7 @@ export class Link<Engine extends LinkedEngine> {
 
   /** Closes the parts, waits for `flush`, ends all calls, and closes the engine. */
   close(flush: () => Promise<void>): Promise<void> {
-    return (this.#closing ??= closeAfterDrain(this.engine, () => this.#closeParts(flush)));
+    return this.#lifetime.close(() => closeAfterDrain(this.engine, () => this.#closeParts(flush)));
   }
 
   async #closeParts(flush: () => Promise<void>): Promise<void> {
@@ -250,13 +250,13 @@ export class Link<Engine extends LinkedEngine> {
   async #closeEngine(flush: () => Promise<void>): Promise<void> {
     const { clock } = this;
     const hardDeadline = clock.now() + this.timeoutMs;
-    const deadline = Math.max(flushDeadlines.get(this.engine) ?? Infinity, clock.now() + CLOSE_MS);
+    const deadline = Math.max(this.flushDeadline, clock.now() + CLOSE_MS);
     const remainingMs = (): number =>
       Math.min(hardDeadline, Math.max(deadline, this.#answeredAt + ATTEMPT_MS)) - clock.now();
     const flushed = flush().then(() => true);
     for (let timeoutMs = remainingMs(); timeoutMs > 0; timeoutMs = remainingMs())
       if (await waitAtMost({ clock, timeoutMs }, flushed)) break;
-    this.#closed.abort(new ClosedError(this.#ownerName, { outcome: 'unknown' }));
+    this.#callsEnded.abort(new ClosedError(this.#ownerName, { outcome: 'unknown' }));
     await this.engine.close();
   }
 }

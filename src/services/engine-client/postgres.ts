@@ -1,7 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
-import { ClosedError } from '../../base/core/errors.ts';
 import { checkNumber, pickOptions } from '../../base/core/options.ts';
-import { waitAtMost, withTimeout } from '../../base/waiting/index.ts';
+import { waitAtMost, withTimeout, Lifetime } from '../../base/waiting/index.ts';
 import { checkServerOptions } from '../../io/client/settings.ts';
 import type { EngineTlsOptions } from '../../io/client/tls.ts';
 import { checkUrl } from '../../io/client/url.ts';
@@ -40,16 +39,13 @@ export async function openWithPool<Engine extends { createTables(): Promise<void
   const driver = await loadPostgres(call);
   const open = (size: number): PostgresClient => new PostgresClient(driver, { ...settings, url, prepares: true }, size);
   const connections = { ...openConnections(open, max, settings.clock), schema, log: options.log };
-  try {
+  return Lifetime.closeOnFailure(connections, async () => {
     const engine = create(connections);
     await withTimeout({ clock: settings.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'postgres' }, () =>
       engine.createTables(),
     );
     return engine;
-  } catch (error) {
-    await connections.close();
-    throw error;
-  }
+  });
 }
 
 /**
@@ -77,9 +73,9 @@ export function openConnections(
     connectExtra: knownPool.connectExtra && (() => connectExtra(true)),
   };
   const database = registerPool(client, new Database({ dialect: 'postgres', connect, clock }), knownPool);
-  let isClosed = false;
+  const lifetime = new Lifetime('the pool');
   const listener = new SharedListener(() => {
-    if (isClosed) throw new ClosedError('the pool');
+    lifetime.requireOpen();
     return open(1);
   }, clock);
   const userHandle = {};
@@ -90,8 +86,7 @@ export function openConnections(
     listen: listener.listen,
     async close() {
       await waitAtMost({ clock, timeoutMs: CLOSE_MS }, drainStatements(database));
-      isClosed = true;
-      await Promise.all([client.close(), listener.close()]);
+      await lifetime.close(() => Promise.all([client.close(), listener.close()]));
     },
   };
 }

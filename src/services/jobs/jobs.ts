@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
+import { INTERNALS } from '../../base/core/copies.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
 import { redirectWarnings } from '../../base/core/report.ts';
 import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.ts';
@@ -24,13 +24,16 @@ export class Jobs implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(engine: JobEngine, options: JobsOptions = {}) {
-    if (typeof (engine as Partial<JobEngine> | undefined)?.claim !== 'function')
-      throw new InvalidOptionError('engine', engine, 'a JobEngine');
     checkOptionKeys('Jobs', options, LINK_KEYS);
     this.engine = engine;
     this.#link = new JobsLink('Jobs', engine, options);
     this.#adder = new Adder(this.#link);
     this.#definitions = new QueueDefinitions(this.#link.reporting);
+  }
+
+  /** @internal */
+  get [INTERNALS](): JobsLink {
+    return this.#link;
   }
 
   /**

@@ -2,7 +2,9 @@ import { waitAtMost } from '../../base/waiting/index.ts';
 import { Link as EngineLink, type LinkOptions } from '../engine-client/link.ts';
 import type { InternalEngine } from './engine-parts.ts';
 import type { PrefetchBuffer } from './prefetch.ts';
+import type { ResultPoller } from './results.ts';
 import type { JobRun } from './run.ts';
+import type { SharedSchedules } from './schedules/in-queue.ts';
 
 /** How long a call waits for prefetched jobs to return to their queue. */
 export const RETURN_TIMEOUT_MS = 1000;
@@ -30,6 +32,12 @@ export class JobsLink extends EngineLink<InternalEngine> {
    * one such job runs at a time.
    */
   runsSuspect = false;
+  /** The active result pollers, by queue. */
+  readonly pollers = new Map<string, ResultPoller>();
+  /** The state that all `Queue` objects with the same name share about their schedules, by queue. */
+  readonly schedules = new Map<string, SharedSchedules>();
+  /** For each queue, the time until which it counts as not paused without another request. */
+  readonly unpausedUntil = new Map<string, number>();
   readonly #workers = new Set<LocalWorker>();
 
   /** Registers a worker until the returned function is called. */

@@ -36,16 +36,13 @@ interface Waiter {
   readonly signal: AbortSignal;
 }
 
-/** The active pollers, by link and queue. */
-const activePollers = /* @__PURE__ */ new WeakMap<JobsLink, Map<string, ResultPoller>>();
-
 /** The poller that all `Queue` objects with this name share. */
 export function getResultPoller(link: JobsLink, queue: string): ResultPoller {
-  return activePollers.get(link)?.get(queue) ?? new ResultPoller(link, queue);
+  return link.pollers.get(queue) ?? new ResultPoller(link, queue);
 }
 
 /** Waits for jobs of one queue to finish, with one polling loop for all callers. */
-class ResultPoller {
+export class ResultPoller {
   readonly #link: JobsLink;
   readonly #queue: string;
   readonly #waiters = new Map<Waiter, PromiseWithResolvers<StoredJob | null>>();
@@ -94,14 +91,14 @@ class ResultPoller {
     const [waiter, answer] = [{ id, signal }, Promise.withResolvers<StoredJob | null>()];
     this.#waiters.set(waiter, answer);
     onAbort(signal, () => this.#waiters.delete(waiter));
-    if (activePollers.get(this.#link)?.get(this.#queue) === this) this.#wakeUp.wake();
+    if (this.#link.pollers.get(this.#queue) === this) this.#wakeUp.wake();
     else void outsideTrace(() => this.#poll());
     return answer.promise;
   }
 
   async #poll(): Promise<void> {
-    const { engine, clock, random, pollMs, closed } = this.#link;
-    const pollers = activePollers.getOrInsertComputed(this.#link, () => new Map()).set(this.#queue, this);
+    const { engine, clock, random, pollMs, pollers, closed } = this.#link;
+    pollers.set(this.#queue, this);
     const unwatch = engine.watch(this.#queue, 'finished', () => this.#wakeUp.wake());
     for (let failures = 0; this.#waiters.size > 0;) {
       const waiters = [...this.#waiters.keys()];

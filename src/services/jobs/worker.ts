@@ -11,6 +11,7 @@ import {
   WakeablePause,
   observeLease,
   observeRetry,
+  Lifetime,
 } from '../../base/waiting/index.ts';
 import { drain, Runner } from '../../base/waiting/runner.ts';
 import { decideRetry } from '../../base/waiting/retry-decision.ts';
@@ -65,6 +66,7 @@ export class Worker implements AsyncDisposable {
   readonly #reportJob: Report<[FailedJob]>;
   readonly #reporting: ReportOptions;
   readonly #runner: Runner;
+  readonly #lifetime = new Lifetime('the worker');
   #wakeUp: WakeablePause;
   /** The runs whose handlers ignore an abort. They no longer count toward `concurrency`. */
   readonly #stuckRuns = new Set<JobRun>();
@@ -89,7 +91,6 @@ export class Worker implements AsyncDisposable {
   /** Aborts when draining is over, and pending requests are abandoned. */
   #ended!: AbortController;
   #workLoop!: Promise<void>;
-  #isClosed = false;
 
   /** @internal */
   constructor(link: JobsLink, rules: QueueRules, handler: (job: Job) => unknown, options: WorkerOptions) {
@@ -132,7 +133,8 @@ export class Worker implements AsyncDisposable {
         isBusy: () => this.#counts.running > 0,
         drain: () => this.#suspend(),
         resume: () => {
-          if (this.#ended.signal.aborted && !this.#isClosed && !link.isClosing) outsideTrace(() => this.#start());
+          if (this.#ended.signal.aborted && !this.#lifetime.isClosed && !link.isClosing)
+            outsideTrace(() => this.#start());
         },
       }),
     ];
@@ -141,7 +143,7 @@ export class Worker implements AsyncDisposable {
 
   /** Returns the worker's current activity and counters. */
   status(): WorkerStatus {
-    const hasClosed = this.#isClosed && this.#ended.signal.aborted;
+    const hasClosed = this.#lifetime.isClosed && this.#ended.signal.aborted;
     const state = hasClosed ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'working';
     return { state, ...this.#counts, running: this.#counts.running - (this.#prefetchBuffer?.size ?? 0) };
   }
@@ -156,10 +158,11 @@ export class Worker implements AsyncDisposable {
    * then are aborted and returned to the queue. The aborted attempt does not count toward `maxAttempts`. Closing twice
    * is harmless.
    */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    await this.#suspend();
-    for (const cleanUp of this.#cleanups) cleanUp();
+  close(): Promise<void> {
+    return this.#lifetime.close(async () => {
+      await this.#suspend();
+      for (const cleanUp of this.#cleanups) cleanUp();
+    });
   }
 
   /** The same as {@link Worker.close}. */

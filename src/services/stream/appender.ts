@@ -2,7 +2,6 @@
  * Implements `Stream.append`: batches concurrent calls into engine requests, splits them by partition, and retries
  * them. A call's `expected` is the version that its key must have, for optimistic concurrency.
  */
-import { sharedWeakSet } from '../../base/core/copies.ts';
 import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
@@ -22,7 +21,7 @@ import {
   type NewRecord,
   type StreamInfo,
 } from './engine.ts';
-import { notVersioned, requireVersioned, type Log, type OpenedStream, type StreamLink } from './log.ts';
+import { notVersioned, requireVersioned, type Log, type OpenedStream } from './log.ts';
 import { toPosition, type Position } from './position.ts';
 import { IdCollisionResolver } from './id-collision-resolver.ts';
 
@@ -73,12 +72,6 @@ interface SplitCall {
 
 /** How long a call waits for a transaction that holds its key. */
 const LOCK_WAIT_MS = 1000;
-
-/**
- * The engine connections on which the user has appended events with custom ids inside a transaction. After a rollback
- * such an id may be reused for a different event, so it cannot validate a cached snapshot.
- */
-export const mayReuseIds = /* @__PURE__ */ sharedWeakSet<StreamLink>('mayReuseIds');
 
 /** The maximum total size of a stream's unsent records in one process. */
 const MAX_WAITING_MIB = 64;
@@ -151,7 +144,7 @@ export class Appender {
     if (closed.aborted) throw new ClosedError('Streams');
     return log.useInTransaction(query, async (info) => {
       const appends = this.#split(info, request);
-      if (info.versioned && !request.records.every(({ id }) => log.link.isOwnId(id))) mayReuseIds.add(log.link);
+      if (info.versioned && !request.records.every(({ id }) => log.link.isOwnId(id))) log.link.mayReuseIds = true;
       const answers = await new IdCollisionResolver(engine, info, { query }).append(appends);
       return { ...combineResults(info, appends, answers), position: null };
     });

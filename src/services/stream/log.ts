@@ -5,15 +5,13 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { reporter, type Report } from '../../base/core/report.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
-import type { Link } from '../engine-client/link.ts';
 import { HASH, shardOf } from '../shards/layout.ts';
-import type { Bounds, RecordPage, StreamEngine, StreamInfo, StreamLayout, StreamRetention } from './engine.ts';
+import type { Bounds, RecordPage, StreamInfo, StreamLayout, StreamRetention } from './engine.ts';
+import type { StreamLink } from './link.ts';
 import { checkPosition, foreignPosition, parsePosition, toPosition, type Offsets, type Position } from './position.ts';
 import { SharedRequests } from './shared-requests.ts';
 import { Sweeper } from './sweeper.ts';
 import { Tail } from './tail.ts';
-
-export type StreamLink = Link<StreamEngine>;
 
 /** The stream settings that the user specified. Omitted settings keep their stored values. */
 export type RequestedSettings = Partial<Omit<StreamLayout, 'hash'> & StreamRetention>;

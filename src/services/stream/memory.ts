@@ -1,8 +1,8 @@
 import { countWhile } from '../../base/collections/search.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { ClosedError } from '../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
 import { systemClock } from '../../base/core/system.ts';
+import { Lifetime } from '../../base/waiting/index.ts';
 import { memoryStore } from '../coordination/memory-engine.ts';
 import type { CoordinationStore } from '../coordination/store.ts';
 import { LINK_KEYS } from '../engine-client/link.ts';
@@ -139,7 +139,7 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
   readonly #watchers = new Set<(id: string, partition: number | null) => void>();
   /** The digests of the records with user-supplied ids, which are deduplicated over a longer window. */
   readonly #customIds = new RecentRecordIds([], CUSTOM_ID_WINDOW_MS);
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the engine');
 
   /** @param store - stores the consumer groups, and is closed with the engine */
   constructor(clock: Clock, store: CoordinationStore) {
@@ -248,12 +248,11 @@ export class MemoryStreamEngine implements Engine.StreamEngine {
   }
 
   close(): Promise<void> {
-    this.#isClosed = true;
-    return this.#store.close();
+    return this.#lifetime.close(() => this.#store.close());
   }
 
   #streamsIfOpen(): Map<string, { info: Engine.StreamInfo; readonly partitions: readonly Partition[] }> {
-    if (this.#isClosed) throw new ClosedError('the engine');
+    this.#lifetime.requireOpen();
     return this.#streams;
   }
 

@@ -260,8 +260,8 @@ export class Stream<Input = unknown, Data = Input> {
    */
   group(name: string, options: GroupOptions = {}): Group<Input> {
     const table = createPositionTable(
-      checkOptionKeys('group', Object(options) as GroupOptions, 'database table', this.#log.link.reporting),
-      this.#log.link.engine,
+      checkOptionKeys('group', options ?? {}, 'database table', this.#log.link.reporting),
+      this.#log.link.appSchema,
     );
     return new Group(this.#parts, checkGroupName(name), table);
   }

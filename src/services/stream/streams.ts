@@ -1,4 +1,5 @@
 import { evictOldest } from '../../base/collections/evict.ts';
+import { INTERNALS } from '../../base/core/copies.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import {
@@ -9,13 +10,14 @@ import {
 } from '../../base/core/standard-schema.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import { signalOf } from '../coordination/waits.ts';
-import { Link, LINK_KEYS, type LinkOptions } from '../engine-client/link.ts';
+import { LINK_KEYS, type LinkOptions } from '../engine-client/link.ts';
 import { checkName } from '../engine-client/strings.ts';
 import { Appender } from './appender.ts';
 import { BYTES_FORMAT } from './bytes-format.ts';
 import { MAX_PARTITIONS, MAX_STREAMS, type StreamEngine, type StreamInfo } from './engine.ts';
 import { deadLetterStreamName } from './groups/group.ts';
-import { Log, type StreamLink, type RequestedSettings } from './log.ts';
+import { StreamLink } from './link.ts';
+import { Log, type RequestedSettings } from './log.ts';
 import { createJsonFormat, type Format } from './record.ts';
 import { Stream } from './stream.ts';
 
@@ -86,11 +88,14 @@ export class Streams implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(engine: StreamEngine, options: StreamsOptions = {}) {
-    if (typeof (engine as Partial<StreamEngine> | undefined)?.append !== 'function')
-      throw new InvalidOptionError('engine', engine, 'a StreamEngine');
     checkOptionKeys('Streams', options, LINK_KEYS);
     this.engine = engine;
-    this.#link = new Link('Streams', engine, options);
+    this.#link = new StreamLink(engine, options);
+  }
+
+  /** @internal */
+  get [INTERNALS](): StreamLink {
+    return this.#link;
   }
 
   /**

@@ -2,7 +2,7 @@ import type { Cancel } from '../../base/core/clock.ts';
 import { linkAbort, WakeablePause } from '../../base/waiting/index.ts';
 import { outsideTrace } from '../../io/requests/traced.ts';
 import type { StreamInfo } from './engine.ts';
-import type { StreamLink } from './log.ts';
+import type { StreamLink } from './link.ts';
 import type { Offsets } from './position.ts';
 
 /** A reader that waits for records. */

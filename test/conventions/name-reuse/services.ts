@@ -4,7 +4,7 @@ import { VirtualClock } from 'quorate/testing';
 import { saga, type Step } from 'quorate/transaction';
 import { toRabbitMq } from 'quorate/transaction/rabbitmq';
 import { sleep } from '../../../src/base/waiting/index.ts';
-import { Link } from '../../../src/services/engine-client/link.ts';
+import { StreamLink } from '../../../src/services/stream/link.ts';
 import { Topics } from '../../../src/services/stream/kafka/topics.ts';
 import { Sweeper } from '../../../src/services/stream/sweeper.ts';
 import { resolveTarget } from '../../../src/services/transaction/messages/target.ts';
@@ -41,7 +41,7 @@ export default {
       const engine = { name: 'the engine', caps: { wakes: false, administers: true }, async close() {}, sweep };
       const info = { ...infoOf(), id: 'old', maxAgeMs: 1000 };
       const log = {
-        link: new Link('Streams', engine, { clock }),
+        link: new StreamLink(engine, { clock }),
         readStoredInfo: async () => ({ ...info, id: 'new' }),
       };
       const sweeper = new Sweeper(log as never, info);

@@ -3,7 +3,7 @@ import { sleep } from '../../../src/base/waiting/index.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { UnconfirmedError } from '../../../src/io/client/errors.ts';
-import { ATTEMPT_MS, flushDeadlines, Link } from '../../../src/services/engine-client/link.ts';
+import { ATTEMPT_MS, Link } from '../../../src/services/engine-client/link.ts';
 import { drive } from '../jobs/drive.ts';
 import { unavailable, never } from '../jobs/world.ts';
 
@@ -115,7 +115,7 @@ it.each([
   ['keeps failing', 5000, 20, () => Promise.reject(unavailable('failed'))],
 ])('with a flush deadline of 5 s, a client whose engine %s closes after %i ms', async (_, ms, count, answer) => {
   const { clock, engine, link } = open();
-  flushDeadlines.set(engine, 5000);
+  link.flushDeadline = 5000;
   const flush = async () => {
     for (let sent = 0; sent < count; sent++)
       await link.attempt(link.closed, () => sleep(clock, 3000).then(answer)).catch(() => {});
@@ -127,7 +127,7 @@ it.each([
 
 it('a client still flushes briefly when its flush deadline has passed', async () => {
   const { clock, engine, link } = open();
-  flushDeadlines.set(engine, 0);
+  link.flushDeadline = 0;
   const closedAt = link.close(() => sleep(clock, 500)).then(() => clock.now());
   await clock.run(2000);
   expect(await closedAt).toBe(500);

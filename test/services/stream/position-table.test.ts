@@ -3,7 +3,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
 import { PositionTable } from '../../../src/services/stream/groups/position-table.ts';
-import { createPositionTable, appSchemas } from '../../../src/services/stream/groups/rules.ts';
+import { createPositionTable } from '../../../src/services/stream/groups/rules.ts';
 
 const NEW = { offset: null, isCopy: false, seek: null, requireValid() {} };
 const CLAIM = { name: 'p', owner: 'a' };
@@ -131,9 +131,9 @@ it("a position table in the app's schema keeps its name when it is prepared agai
 });
 
 it("the app's schema applies only to position tables in the app's database", async () => {
-  const [engine, { database }] = [{}, await openInSchema()];
-  appSchemas.set(engine, { database, qualifier: 'app.' });
-  const tables = [database, open().database].map((database) => createPositionTable({ database, table: 't' }, engine)!);
+  const { database } = await openInSchema();
+  const app = { database, qualifier: 'app.' };
+  const tables = [database, open().database].map((database) => createPositionTable({ database, table: 't' }, app)!);
   for (const table of tables) await table.prepare('s/g/0');
   expect(tables.map(({ name }) => name)).toEqual(['app.t', 't']);
 });

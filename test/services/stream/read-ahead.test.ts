@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { Link } from '../../../src/services/engine-client/link.ts';
+import { StreamLink } from '../../../src/services/stream/link.ts';
 import { Log } from '../../../src/services/stream/log.ts';
 import { ReadAhead } from '../../../src/services/stream/read-ahead.ts';
 import { unavailable, range } from '../jobs/world.ts';
@@ -16,7 +16,7 @@ function open(caps = {}, size = 1000) {
   });
   const request = vi.fn(pageAt);
   const engine = { name: 'the engine', caps: { wakes: true, ...caps }, async close() {}, read: request };
-  const log = new Log(new Link('Streams', engine, { clock }) as never, 's', {});
+  const log = new Log(new StreamLink(engine, { clock }) as never, 's', {});
   const ahead = new ReadAhead(log, infoOf());
   const read = async (from: number, partition = 0) => {
     const page = await ahead.read(partition, from, log.link.closed);

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { Link } from '../../../src/services/engine-client/link.ts';
+import { StreamLink } from '../../../src/services/stream/link.ts';
 import { Sweeper } from '../../../src/services/stream/sweeper.ts';
 import { unavailable } from '../jobs/world.ts';
 import { infoOf } from './samples.ts';
@@ -10,7 +10,7 @@ function open() {
   const clock = new VirtualClock();
   const sweep = vi.fn(async () => false);
   const engine = { name: 'the engine', caps: { wakes: false, administers: true }, async close() {}, sweep };
-  const link = new Link('Streams', engine, { clock, onError() {} });
+  const link = new StreamLink(engine, { clock, onError() {} });
   const info = { ...infoOf(), maxBytes: 1600 };
   return { clock, sweep, start: () => new Sweeper({ link, readStoredInfo: async () => info } as never, info) };
 }

@@ -4,6 +4,7 @@
  */
 import { pickOptions } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { capacityOf } from '../../../replication/state/capacity.ts';
 import { CLIENT_KEYS } from '../../../replication/state/client.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
@@ -91,12 +92,7 @@ export async function openAppMemberWithHost<State extends AnyState>(
   openHost: OpenHost<State>,
 ): Promise<AppMember<State>> {
   const replicas = new Replicas<State>(options);
-  try {
-    return await replicas.open(openHost);
-  } catch (error) {
-    await replicas.abandon();
-    throw error;
-  }
+  return Lifetime.closeOnFailure({ close: () => replicas.abandon() }, () => replicas.open(openHost));
 }
 
 /**
@@ -109,7 +105,7 @@ class Replicas<State extends AnyState> {
   /** The guest replicas, by the group name under which clients reach them. */
   readonly #guests = new Map<string, Guest>();
   #host: Replica<State> | undefined;
-  #stopping: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the member');
 
   constructor(options: Options<State>) {
     this.#options = options;
@@ -214,7 +210,7 @@ class Replicas<State extends AnyState> {
   }
 
   #stopHost(): Promise<void> {
-    return (this.#stopping ??= this.#host!.stop());
+    return this.#lifetime.stop(() => this.#host!.stop());
   }
 
   /** Closes the resources that a failed start has opened. */

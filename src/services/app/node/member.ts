@@ -1,4 +1,5 @@
 import { checkRecord } from '../../../base/core/options.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { checkDirectory } from '../../../io/storage/file/options.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { fetchBackup, type BackupCall } from '../../../replication/state/node/backup.ts';
@@ -43,13 +44,10 @@ export async function connectAppMembers<State extends AnyState>(
 ): Promise<AppClient<State, BackupCall>> {
   const members = checkRecord('members', options.members, 'a record of addresses by id').map(([id]) => id);
   const transport = await openClientTransport(options);
-  try {
+  return Lifetime.closeOnFailure(transport, async () => {
     const client = openAppClient<State, BackupCall>({ ...options, transport, members }, (operator) => ({
       backUp: (directory, backupOptions) => fetchBackup(operator, directory, backupOptions),
     }));
     return { ...client, close: () => client.close().finally(() => transport.close()) };
-  } catch (error) {
-    await transport.close();
-    throw error;
-  }
+  });
 }

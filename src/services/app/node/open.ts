@@ -1,3 +1,4 @@
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { refuseListedSagas } from '../../transaction/coordinator/options.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
@@ -76,13 +77,10 @@ export async function openApp<State extends AnyState>(
   else checkOptionKeys('openApp', options as AppOptions<State>, APP_KEYS);
   const open = (): Promise<AppEngine> => openEngine(location, options);
   const engine = await (isDatabase || 'url' in location ? waitForServer(options, open) : open());
-  try {
+  return Lifetime.closeOnFailure(engine, async () => {
     const state = options.state && engine.state;
     return closeOnSignals(createApp({ ...engine, state } as unknown as AppEngine<State>, options), options);
-  } catch (error) {
-    await engine.close();
-    throw error;
-  }
+  });
 }
 
 export async function openEngine(location: AppLocation | DatabaseLocation, options: AppOptions): Promise<AppEngine> {

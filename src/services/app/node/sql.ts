@@ -1,5 +1,6 @@
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { checkNumber, pickOptions } from '../../../base/core/options.ts';
-import { withTimeout } from '../../../base/waiting/index.ts';
+import { withTimeout, Lifetime } from '../../../base/waiting/index.ts';
 import { borrowConnections, engineError, type Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { prepareTables } from '../../../io/sql/format.ts';
@@ -13,7 +14,6 @@ import { postgresStoreOn } from '../../coordination/postgres/connect.ts';
 import { sqlStoreOn } from '../../coordination/sql/sql-store.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
 import { SqlJobs } from '../../jobs/sql/sql-jobs.ts';
-import { appSchemas } from '../../stream/groups/rules.ts';
 import { SqlStreams } from '../../stream/sql/sql-streams.ts';
 import { TransactionTable } from '../../transaction/store/table.ts';
 import { COMMON_KEYS, type AppEngine } from '../app.ts';
@@ -37,7 +37,7 @@ export async function openSql(location: ServerLocation, options: AppOptions): Pr
     source: URL_ARGUMENT,
     creates: true,
   });
-  try {
+  return Lifetime.closeOnFailure({ close }, async () => {
     const { database, forUser = database } = pool;
     database.ownerLogging = forUser.ownerLogging = { log: options.log };
     const naming = parseTableNaming(location);
@@ -45,10 +45,7 @@ export async function openSql(location: ServerLocation, options: AppOptions): Pr
     const parts = await openParts(pool, naming, options);
     if (database.dialect !== 'sqlite') forUser.beginTimeoutMs = options.timeoutMs ?? 30_000;
     return { ...parts, database: forUser, close: createEngineCloser(parts, close) };
-  } catch (error) {
-    await close();
-    throw error;
-  }
+  });
 }
 
 /** Opens all parts on the user's database, which stays open. */
@@ -81,7 +78,7 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
     const streams = new SqlStreams(poolFor('streams'), { ...engineOptions, prefix: tables.streams });
     const { forUser = database } = pool;
     const qualifier = qualifierIn(database.dialect, naming.schema ?? schemaOf('streams'));
-    if (qualifier !== '') appSchemas.set(streams.engine, { database: forUser, qualifier });
+    if (qualifier !== '') streams[INTERNALS].appSchema = { database: forUser, qualifier };
     // Saga calls get their own share of the pool's connections, so that they do not compete with jobs and streams.
     const routes = { calls: withSeparateShare(database, Math.max(1, size - shareOf(size))), renewals: database };
     // The saga store uses the handle exposed as `app.database`, so that an `inDatabase` step and the record of its

@@ -9,6 +9,7 @@ import { QuorateError } from '../../../base/core/errors.ts';
 import { requireInstalled, missingPackageError } from '../../../base/core/optional-package.ts';
 import { pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { borrowConnections } from '../../../io/sql/table-access.ts';
 import { sqliteDatabase, sqliteDatabaseOn, type DatabaseSettings, type SqliteHandle } from '../../../io/sql/drivers.ts';
 import type { DriverQuery } from '../../../io/sql/query.ts';
@@ -83,8 +84,8 @@ function openShared(first: Handle, open: (file: string) => Handle, settings: Dat
   const [wal, inode, handles] = [`${file}-wal`, inodeOf(file), [first]];
   const wrapConnection = (driver: Handle) => ({ driver, query: sqliteQuery(driver), walInode: inodeOf(wal) });
   let current = wrapConnection(first);
-  let isClosed = false;
-  const isStale = (): boolean => !isClosed && inodeOf(wal) !== current.walInode && inodeOf(file) === inode;
+  const lifetime = new Lifetime('the database');
+  const isStale = (): boolean => !lifetime.isClosed && inodeOf(wal) !== current.walInode && inodeOf(file) === inode;
   const closeAll = (): void => {
     while (handles.length > 0) handles.pop()!.close();
   };
@@ -109,11 +110,7 @@ function openShared(first: Handle, open: (file: string) => Handle, settings: Dat
   };
   const database = sqliteDatabaseOn(source, settings);
   database.retriesBusy = true;
-  const close = async (): Promise<void> => {
-    isClosed = true;
-    closeAll();
-  };
-  return { ...borrowConnections(database), close };
+  return { ...borrowConnections(database), close: () => lifetime.close(closeAll) };
 }
 
 const SQLITE_DRIVERS: Drivers = {

@@ -7,7 +7,7 @@ import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { systemRandom } from '../../../base/core/system.ts';
-import { backOffMs, sleepInBackground, soon } from '../../../base/waiting/index.ts';
+import { backOffMs, sleepInBackground, soon, Lifetime } from '../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { isSessionFailure, isTooLarge } from '../../../replication/sessions/retrying-call.ts';
@@ -61,6 +61,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
   readonly #clock: Clock;
   readonly #random: () => number;
   readonly #watches = new Set<AbortController>();
+  readonly #lifetime = new Lifetime('the engine');
   /**
    * The queues that probably have a job ready, so the claim command is sent directly. For other queues, a read-only
    * query checks first, to avoid a useless log write.
@@ -73,7 +74,6 @@ export class EmbeddedEngine implements Engine.JobEngine {
    * one commit.
    */
   #sendAdd: (() => void) | undefined;
-  #closing: Promise<void> | undefined;
 
   constructor(access: JobsAccess, clock: Clock, random?: () => number) {
     this.roomBytes = access.roomBytes;
@@ -283,7 +283,7 @@ export class EmbeddedEngine implements Engine.JobEngine {
 
   watch(queue: string, topic: Topic, wake: () => void): Cancel {
     const watch = new AbortController();
-    if (this.#closing !== undefined) return () => {};
+    if (this.#lifetime.isClosed) return () => {};
     this.#watches.add(watch);
     const worker = { queue, wake, isIdle: false, wasWokenEarly: false };
     if (topic === 'ready' && !this.#access.isImmediate) this.#workers.add(worker);
@@ -315,13 +315,13 @@ export class EmbeddedEngine implements Engine.JobEngine {
     this.#flushAdd();
     this.#workers.clear();
     for (const watch of this.#watches) watch.abort();
-    return (this.#closing ??= this.#access.close());
+    return this.#lifetime.close(() => this.#access.close());
   }
 
   async #call<Result>(options: CallOptions = {}, call: (state: Calls<JobsState>) => Promise<Result>): Promise<Result> {
     const { signal } = options;
     this.#flushAdd();
-    if (this.#closing !== undefined) throw new ClosedError(this.name);
+    if (this.#lifetime.isClosed) throw new ClosedError(this.name);
     try {
       return await call(this.#access.with({ signal }));
     } catch (error) {

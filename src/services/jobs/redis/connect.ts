@@ -1,5 +1,6 @@
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { warn } from '../../../base/core/report.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { EngineTlsOptions } from '../../../io/client/tls.ts';
 import type { RedisAccess } from '../../../io/redis/address.ts';
 import { loadRedis } from '../../../io/redis/connection.ts';
@@ -52,12 +53,9 @@ export async function connectRedisJobs(options: RedisJobsOptions): Promise<Jobs>
   checkOptionKeys('connectRedisJobs', options, `${SCRIPT_OPTION_KEYS} ${LINK_KEYS}`);
   const settings = checkScriptOptions(options);
   const engine = new RedisJobEngine(await loadRedis('jobs on Redis'), settings);
-  try {
+  return Lifetime.closeOnFailure(engine, async () => {
     const jobs = new Jobs(engine, pickOptions(options, LINK_KEYS));
     for (const risk of await engine.findRisks()) warn(options, 'unsafe-setting', risk);
     return jobs;
-  } catch (error) {
-    await engine.close();
-    throw error;
-  }
+  });
 }

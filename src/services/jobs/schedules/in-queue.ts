@@ -8,7 +8,7 @@ import { checkNumber } from '../../../base/core/options.ts';
 import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { reporter, warn } from '../../../base/core/report.ts';
-import { checkSignal } from '../../../base/waiting/index.ts';
+import { checkSignal, Lifetime } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { createDraft } from '../draft.ts';
 import { MAX_BATCH, type ScheduleChange } from '../engine.ts';
@@ -89,15 +89,13 @@ const MAX_SCHEDULES = 100_000;
 const MAX_POLLED = 1000;
 
 /** The state that all `Queue` objects with the same name share. */
-interface SharedSchedules {
+export interface SharedSchedules {
   readonly loops: Map<string, { readonly loop: ScheduleLoop; handles: number }>;
   /** For each schedule name, the checksum of the definition that this process last passed to `define`. */
   readonly definedChecksums: Map<string, number>;
   /** The quota for new schedules, by `runBy`. */
   readonly quotas: Readonly<Record<'definers' | 'workers', ScheduleQuota>>;
 }
-
-const sharedByLink = /* @__PURE__ */ new WeakMap<JobsLink, Map<string, SharedSchedules>>();
 
 function checkName(option: string, name: unknown): void {
   if (typeof name === 'string' && /^[\w.:-]{1,64}$/.test(name)) return;
@@ -111,15 +109,13 @@ export class QueueSchedules {
   readonly #shared: SharedSchedules;
 
   constructor(link: JobsLink, rules: QueueRules) {
-    const all = sharedByLink.get(link) ?? new Map<string, SharedSchedules>();
     this.#link = link;
     this.#rules = rules;
-    this.#shared = all.get(rules.name) ?? {
+    this.#shared = link.schedules.getOrInsertComputed(rules.name, () => ({
       loops: new Map(),
       definedChecksums: new Map(),
       quotas: { definers: new ScheduleQuota(link.clock), workers: new ScheduleQuota(link.clock) },
-    };
-    sharedByLink.set(link, all.set(rules.name, this.#shared));
+    }));
   }
 
   /** See `Queue.schedule`. */
@@ -225,10 +221,10 @@ export class QueueSchedules {
 
   /** Creates the handle of a schedule that the workers run. */
   #delegate(name: string): RunningSchedule {
-    let isClosed = false;
-    const close = async (): Promise<void> => void (isClosed = true);
+    const lifetime = new Lifetime('the schedule');
+    const close = (): Promise<void> => lifetime.close();
     const status = (): ScheduleStatus => ({
-      state: isClosed || this.#link.isClosing ? 'closed' : 'delegated',
+      state: lifetime.isClosed || this.#link.isClosing ? 'closed' : 'delegated',
       problems: [],
     });
     return { name, status, close, [Symbol.asyncDispose]: close };
@@ -238,10 +234,10 @@ export class QueueSchedules {
   #joinLoop(name: string, definition: Definition, now: number): RunningSchedule {
     const entry = this.#shared.loops.get(name) ?? this.#start(name, definition, now);
     if (entry.handles++ > 0) entry.loop.wake(definition);
-    let closing: Promise<void> | undefined;
-    const close = (): Promise<void> => (closing ??= --entry.handles === 0 ? entry.loop.close() : Promise.resolve());
+    const lifetime = new Lifetime('the schedule');
+    const close = (): Promise<void> => lifetime.close(() => --entry.handles === 0 && entry.loop.close());
     const status = (): ScheduleStatus =>
-      closing !== undefined || entry.loop.isClosed
+      lifetime.isClosed || entry.loop.isClosed
         ? { state: 'closed', problems: [] }
         : { state: 'scheduling', problems: entry.loop.problems };
     return { name, status, close, [Symbol.asyncDispose]: close };

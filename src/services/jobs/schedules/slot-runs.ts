@@ -3,7 +3,7 @@ import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { type Report } from '../../../base/core/report.ts';
-import { retryForever, withAnySignal } from '../../../base/waiting/index.ts';
+import { retryForever, withAnySignal, Lifetime } from '../../../base/waiting/index.ts';
 import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/runner.ts';
 import { addWork } from '../../../base/waiting/work.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
@@ -95,6 +95,7 @@ export class SlotRuns {
   readonly #pendingSlots = new Map<number, Promise<void>>();
   /** The last error of the store for each pending slot. */
   readonly #storeProblems = new Map<number, string>();
+  readonly #lifetime = new Lifetime('the schedule');
   /** Why the latest run in this process failed. */
   #runProblem: string | undefined;
   #running = 0;
@@ -103,7 +104,6 @@ export class SlotRuns {
   readonly #stopping = new AbortController();
   readonly #ended = new AbortController();
   readonly #release: () => void;
-  #closing: Promise<void> | undefined;
 
   /** @throws InvalidOptionError; QuorateError with code `no-fencing` */
   constructor(store: CoordinationStore, name: string, handler: SlotHandler, options: SlotRunOptions) {
@@ -156,7 +156,7 @@ export class SlotRuns {
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {

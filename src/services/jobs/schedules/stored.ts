@@ -28,7 +28,6 @@ const MAX_GROUPS = 8;
 const RESERVED_BYTES = 180 + 30 * MAX_REPLACED + 24 * MAX_GROUPS;
 
 const UNPAUSED_CACHE_MS = 10_000;
-const unpausedUntil = /* @__PURE__ */ new WeakMap<QueueRules, number>();
 
 /** Reads a page of schedules in name order, even if the engine does not support paging. An empty page is the end. */
 export async function readPage<Input>(
@@ -93,9 +92,9 @@ export function createScheduleSnapshot(
  * Whether the queue is paused. Only `counts` reports that, and it may scan the queue, so a negative result is cached.
  */
 async function isPaused(link: JobsLink, rules: QueueRules, closed: AbortSignal): Promise<boolean> {
-  if (link.clock.now() < (unpausedUntil.get(rules) ?? -Infinity)) return false;
+  if (link.clock.now() < (link.unpausedUntil.get(rules.name) ?? -Infinity)) return false;
   const counts = await link.attempt(closed, (signal) => link.engine.counts(rules.name, { signal }));
-  if (!counts.isPaused) unpausedUntil.set(rules, link.clock.now() + UNPAUSED_CACHE_MS);
+  if (!counts.isPaused) link.unpausedUntil.set(rules.name, link.clock.now() + UNPAUSED_CACHE_MS);
   return counts.isPaused;
 }
 

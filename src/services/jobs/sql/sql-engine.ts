@@ -5,7 +5,7 @@
  */
 import type { Cancel } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
-import { waitAtMost, withTimeout } from '../../../base/waiting/index.ts';
+import { waitAtMost, withTimeout, Lifetime } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { isLockTimeout } from '../../../io/sql/errors.ts';
 import type { DriverQuery } from '../../../io/sql/query.ts';
@@ -61,9 +61,9 @@ export class SqlEngine implements InternalEngine {
   /** The number of unfinished jobs in each queue at its last compaction. */
   readonly #sizes = new BoundedCache<number>();
   readonly #estimates: SizeEstimates;
+  readonly #lifetime = new Lifetime('the engine');
   /** Whether a transaction that other code began on SQLite's handle has ended jobs, and may still be open. */
   #mayReadUncommitted = false;
-  #closing: Promise<void> | undefined;
 
   constructor(connections: Connections, prefix: string, pollMs?: number) {
     const { database, listen } = connections;
@@ -433,7 +433,7 @@ export class SqlEngine implements InternalEngine {
   }
 
   watch(queue: string, topic: string, wake: () => void): Cancel {
-    return this.#closing === undefined ? this.#notifier.watch(`${topic} ${queue}`, wake) : () => {};
+    return !this.#lifetime.isClosed ? this.#notifier.watch(`${topic} ${queue}`, wake) : () => {};
   }
 
   watchControl(queue: string, topic: 'cancelled' | 'schedules', wake: () => void): Cancel {
@@ -441,7 +441,7 @@ export class SqlEngine implements InternalEngine {
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {

@@ -3,7 +3,7 @@ import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { systemRandom, systemClock } from '../../../base/core/system.ts';
-import { backOffUntilWoken, retryTemporary, writeObserved } from '../../../base/waiting/index.ts';
+import { backOffUntilWoken, retryTemporary, writeObserved, Lifetime } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { CALL, withAttempts, type AttemptOptions, type RetriedCall } from '../../../replication/sessions/attempts.ts';
@@ -70,7 +70,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
   readonly #retries: typeof BACK_OFF & { clock: Clock; random: () => number; retrySignal: () => AbortSignal };
   readonly #callTimeoutMs: number;
   readonly #watches = new Set<Cancel>();
-  #closing: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the engine');
 
   constructor(access: StreamsAccess, options: Omit<ClientSettings, 'state'>) {
     const { random = systemRandom, callTimeoutMs = 30_000 } = options;
@@ -171,7 +171,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
   }
 
   watch({ name, id }: Engine.StreamInfo, wake: (partition: number | null) => void): Cancel {
-    if (this.#closing !== undefined) return () => {};
+    if (this.#lifetime.isClosed) return () => {};
     const notify = ({ partitions }: StreamUpdate): void => {
       for (const partition of partitions ?? [null]) wake(partition);
     };
@@ -208,7 +208,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
 
   close(): Promise<void> {
     for (const stop of this.#watches) stop();
-    return (this.#closing ??= this.#access.close());
+    return this.#lifetime.close(() => this.#access.close());
   }
 
   #request<Result>(request: StreamsRequest, options?: CallOptions): Promise<Result> {
@@ -223,7 +223,7 @@ export class EmbeddedEngine implements Engine.StreamEngine {
     const deadline = clock.now() + this.#callTimeoutMs;
     let mayHaveHappened = false;
     const attempt = (call: RetriedCall): Promise<unknown> => {
-      if (this.#closing !== undefined) throw new ClosedError(this.name);
+      if (this.#lifetime.isClosed) throw new ClosedError(this.name);
       signal?.throwIfAborted();
       return this.#access.ask(request, { signal, timeoutMs: ATTEMPT_MS, idempotent: true, [CALL]: call });
     };

@@ -3,7 +3,6 @@ import { isQuorateError } from '../../../base/core/errors.ts';
 import type { StandardSchema } from '../../../base/core/standard-schema.ts';
 import type { DriverQuery } from '../../../io/sql/query.ts';
 import { afterCommit } from '../../../io/sql/statements.ts';
-import { mayReuseIds } from '../appender.ts';
 import type { InTransaction, StreamInfo } from '../engine.ts';
 import type { Log } from '../log.ts';
 import { toPosition, type Position } from '../position.ts';
@@ -95,7 +94,7 @@ export class Histories<State, Event> {
     const snapshots = this.#snapshots;
     const snapshot = { ...source, isTentative: query !== undefined };
     if (query === undefined) return snapshots.save(key, snapshot);
-    if (!mayReuseIds.has(this.#log.link)) snapshots.cache(key, snapshot);
+    if (!this.#log.link.mayReuseIds) snapshots.cache(key, snapshot);
     afterCommit(query, () => {
       if ((snapshots.peek(key)?.stored ?? 0) <= snapshot.stored) snapshots.save(key, snapshot);
     });

@@ -122,7 +122,10 @@ export class Projection<Written = unknown, Event = Written> {
     this.name = name;
     this.#stream = stream;
     this.#versions = new ProjectionVersions(this.#log.link, name);
-    this.#table = createPositionTable(checkOptionKeys('Projection', options, 'database table'), this.#log.link.engine);
+    this.#table = createPositionTable(
+      checkOptionKeys('Projection', options, 'database table'),
+      this.#log.link.appSchema,
+    );
   }
 
   /**

@@ -4,7 +4,8 @@
  */
 import { Appender } from '../appender.ts';
 import type { StreamInfo } from '../engine.ts';
-import { Log, type StreamLink } from '../log.ts';
+import type { StreamLink } from '../link.ts';
+import { Log } from '../log.ts';
 import { toNewRecord } from '../record.ts';
 
 /**

@@ -2,7 +2,14 @@ import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/er
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter, createWarnOnce, redirectWarnings, type Report } from '../../../base/core/report.ts';
-import { holdProcess, linkAbort, sleepInBackground, retryForever, withAnySignal } from '../../../base/waiting/index.ts';
+import {
+  holdProcess,
+  linkAbort,
+  sleepInBackground,
+  retryForever,
+  withAnySignal,
+  Lifetime,
+} from '../../../base/waiting/index.ts';
 import { GRACE_MS, Runner } from '../../../base/waiting/runner.ts';
 import { addWork } from '../../../base/waiting/work.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';
@@ -96,12 +103,12 @@ export class Consumer implements AsyncDisposable {
   readonly #runs = new Set<PartitionRun>();
   /** The current problem of each partition. The key -1 is for problems with joining the group. */
   readonly #problems = new Map<number, string>();
+  readonly #lifetime = new Lifetime('the consumer');
   /** Aborts when the consumer pauses or closes. */
   #draining = new AbortController();
   /** The active group memberships: the consumer's own, and one per dead-letter replay. */
   readonly #memberships = new Set<Promise<unknown>>();
   readonly #cleanups: readonly (() => void)[];
-  #isClosed = false;
   #requests: readonly GroupRequest[] = [];
   /** The id of the last replay request that this consumer began since it joined the group. */
   #replayId: string | undefined;
@@ -116,7 +123,7 @@ export class Consumer implements AsyncDisposable {
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
-    const checked = redirectWarnings(link.warnOnce, () => resolveConsumerRules(options, link.newId(), link.engine));
+    const checked = redirectWarnings(link.warnOnce, () => resolveConsumerRules(options, link.newId(), link.appSchema));
     const rules = { ...checked, mayGiveUp };
     const reporting = link.reportingOf(options);
     const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
@@ -165,7 +172,7 @@ export class Consumer implements AsyncDisposable {
         isBusy: () => this.#processor.counts.running > 0,
         drain: () => this.#suspend(),
         resume: () => {
-          if (this.#memberships.size > 0 || this.#isClosed || link.isClosing) return;
+          if (this.#memberships.size > 0 || this.#lifetime.isClosed || link.isClosing) return;
           this.#draining = new AbortController();
           this.#track(outsideTrace(() => this.#consume()));
         },
@@ -181,7 +188,7 @@ export class Consumer implements AsyncDisposable {
       const lag = countBetween(link.engine, source.opened.info, partition, offset ?? end, end);
       return { partition, offset, lag, stalledMs: lag === 0 ? 0 : link.clock.now() - progressAt };
     });
-    const hasClosed = this.#isClosed && this.#memberships.size === 0;
+    const hasClosed = this.#lifetime.isClosed && this.#memberships.size === 0;
     return {
       ...{ stream, group, ...this.#processor.counts },
       state: hasClosed ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'consuming',
@@ -218,10 +225,11 @@ export class Consumer implements AsyncDisposable {
    * Stops reading, waits up to `drainMs` for running handlers, stores the positions, and releases the partitions to
    * other consumers. Closing twice is harmless.
    */
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    await this.#suspend();
-    for (const release of this.#cleanups) release();
+  close(): Promise<void> {
+    return this.#lifetime.close(async () => {
+      await this.#suspend();
+      for (const release of this.#cleanups) release();
+    });
   }
 
   /** The same as {@link Consumer.close}. */

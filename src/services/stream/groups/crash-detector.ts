@@ -1,9 +1,8 @@
 /** Detects a poison record: one that crashes the consumer process that handles it. */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
 import type { RecordPage } from '../engine.ts';
-import type { StreamLink } from '../log.ts';
+import type { StreamLink } from '../link.ts';
 import type { CommitMetadata } from './offset-committer.ts';
 
 /**
@@ -23,12 +22,6 @@ const SURVIVED_MS = 1000;
 const SEARCH_MS = 30_000;
 /** The maximum number of records with a stored crash count. It bounds the size of the commit metadata. */
 const MAX_SUSPECTS = 16;
-
-/**
- * The tail of the queue that runs suspected records one at a time. All groups on an engine connection share the queue.
- * Otherwise a crash caused by one group's record could be blamed on another group's record.
- */
-const attemptQueues = /* @__PURE__ */ sharedWeakMap<StreamLink, Promise<unknown>>('attemptQueues');
 
 /** Removes the crash counts from a commit's note, for an engine that knows that its author has not crashed. */
 export function withoutCrashes(note: string | undefined): string | undefined {
@@ -115,10 +108,9 @@ export class CrashDetector {
   async watch<Result>(offset: number, releasing: AbortSignal, attempt: () => Promise<Result>): Promise<Result> {
     const link = this.#link;
     const ended = Promise.withResolvers<void>();
-    const previous = attemptQueues.get(link) ?? Promise.resolve();
-    attemptQueues.set(
-      link,
-      previous.then(() => waitAtMost({ clock: link.clock, timeoutMs: SEARCH_MS }, ended.promise)),
+    const previous = link.lastSuspectAttempt;
+    link.lastSuspectAttempt = previous.then(() =>
+      waitAtMost({ clock: link.clock, timeoutMs: SEARCH_MS }, ended.promise),
     );
     await unlessAborted(previous, releasing).catch(() => null); // the attempt handles the release itself
     try {

@@ -6,9 +6,9 @@
  * `copies[partition]` is `true` for such a copy, and `undefined` if the offset is not from a commit.
  */
 import type { Cancel } from '../../../base/core/clock.ts';
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import type { StoredGroup, StreamInfo } from '../engine.ts';
-import type { Log, StreamLink } from '../log.ts';
+import type { StreamLink } from '../link.ts';
+import type { Log } from '../log.ts';
 import type { Offsets } from '../position.ts';
 import type { PositionTable } from './position-table.ts';
 
@@ -16,23 +16,21 @@ import type { PositionTable } from './position-table.ts';
 const STATUS_TIMEOUT_MS = 250;
 
 /** A consumer in this process, as seen by calls that wait for its group. */
-interface LocalConsumer {
+export interface LocalConsumer {
   readonly stream: string;
   readonly group: string;
   /** Reads the positions from the consumer's database; `undefined` if it has none. */
   readonly applied: ((info: StreamInfo) => Promise<Offsets>) | undefined;
 }
 
-const localConsumers = /* @__PURE__ */ sharedWeakMap<StreamLink, Set<LocalConsumer>>('localConsumers');
-
 /** Makes a consumer visible to the `Group` objects of this process, until the returned function is called. */
 export function registerLocalConsumer(link: StreamLink, local: LocalConsumer): Cancel {
-  const all = localConsumers.getOrInsert(link, new Set()).add(local);
+  const all = link.localConsumers.add(local);
   return () => void all.delete(local);
 }
 
 function findLocalConsumer(log: Log, group: string): LocalConsumer | undefined {
-  return [...(localConsumers.get(log.link) ?? [])].find((local) => local.stream === log.name && local.group === group);
+  return [...log.link.localConsumers].find((local) => local.stream === log.name && local.group === group);
 }
 
 /** Reads a group from the engine. `shared.ask` lets concurrent callers share one request. */

@@ -10,7 +10,7 @@ import { trace } from '../../../io/requests/traced.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import type { Appender } from '../appender.ts';
 import { MAX_RECORDS, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.ts';
-import type { StreamLink } from '../log.ts';
+import type { StreamLink } from '../link.ts';
 import { positionPrefix } from '../position.ts';
 import { checkRounding, parseRecord, toRecord, type Decoding, type StreamRecord } from '../record.ts';
 import { handleChannel } from '../traced.ts';

@@ -1,5 +1,4 @@
 /** The options of consumers, and their validation into `ConsumerRules`. */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { LogOptions } from '../../../base/core/report.ts';
@@ -10,6 +9,7 @@ import type { Query } from '../../../io/sql/query.ts';
 import { checkTtl } from '../../coordination/session.ts';
 import { checkLabel } from '../../engine-client/strings.ts';
 import { checkFrom, type From } from '../log.ts';
+import type { AppSchema } from '../link.ts';
 import { PositionTable } from './position-table.ts';
 
 /** The context that a handler gets with each record. */
@@ -142,22 +142,15 @@ export interface GroupOptions {
   readonly table?: string;
 }
 
-/** For the stream engine of each app on a database server: the app's database, and the schema prefix for table names. */
-export const appSchemas = /* @__PURE__ */ sharedWeakMap<
-  object,
-  { readonly database: Database; readonly qualifier: string }
->('appSchemas');
-
 /**
  * Creates the position table accessor for exactly-once handling, if the options name a database.
  *
  * @throws InvalidOptionError
  */
-export function createPositionTable(options: GroupOptions & LogOptions, engine?: object): PositionTable | undefined {
+export function createPositionTable(options: GroupOptions & LogOptions, app?: AppSchema): PositionTable | undefined {
   const { table = 'quorate_stream_positions' } = options;
   // `database: undefined` must not silently disable exactly-once.
   const hasDatabase = 'database' in options || 'table' in options;
-  const app = engine && appSchemas.get(engine);
   const qualifier = app?.database === options.database && !table.includes('.') ? app?.qualifier : undefined;
   return hasDatabase ? new PositionTable(options.database!, table, options, qualifier) : undefined;
 }
@@ -179,7 +172,7 @@ export interface ConsumerRules extends BackOff, Required<Omit<ConsumeOptions, 'o
 export function resolveConsumerRules(
   options: Partial<ConsumeInOptions>,
   newId: string,
-  engine?: object,
+  app?: AppSchema,
 ): ConsumerRules {
   const keys =
     'from concurrency maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs whenTrimmed ttlMs drainMs id database table onError log';
@@ -193,7 +186,7 @@ export function resolveConsumerRules(
     id = newId,
   } = options;
   const { whenTrimmed = 'stop' } = options;
-  const table = createPositionTable(options, engine);
+  const table = createPositionTable(options, app);
   const { concurrency = table === undefined ? 16 : 4, maxBackoffMs = Math.max(60_000, backoffMs) } = options;
   if (!['stop', 'skip'].includes(whenTrimmed))
     throw new InvalidOptionError('whenTrimmed', whenTrimmed, "'stop' or 'skip'");

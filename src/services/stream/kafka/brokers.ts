@@ -3,8 +3,7 @@
  * happens to ask, waits for a frozen one, and keeps a socket that has stopped answering.
  */
 import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError } from '../../../base/core/errors.ts';
-import { after, waitAtMost } from '../../../base/waiting/index.ts';
+import { after, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import { BrokerLink, type Address, type BrokerFactory } from './broker-link.ts';
@@ -34,12 +33,12 @@ const SEED = 'seed';
 export class Brokers {
   readonly #factory: BrokerFactory;
   readonly #clock: Clock;
+  readonly #lifetime = new Lifetime('the engine');
   /** The live brokers by id, as of the last metadata. */
   #addresses = new Map<string, Address>();
   readonly #links = new Map<string, Map<Lane, BrokerLink>>();
   #turn = 0;
   #watchedAt = -Infinity;
-  #isClosed = false;
 
   constructor(factory: BrokerFactory, clock: Clock) {
     this.#factory = factory;
@@ -47,8 +46,9 @@ export class Brokers {
   }
 
   close(): void {
-    this.#isClosed = true;
-    for (const nodeId of this.#links.keys()) this.#drop(nodeId);
+    void this.#lifetime.close(() => {
+      for (const nodeId of this.#links.keys()) this.#drop(nodeId);
+    });
   }
 
   getNodeIds(): string[] {
@@ -144,7 +144,7 @@ export class Brokers {
   }
 
   async #send<Result>(nodeId: string, lane: Lane, request: (broker: AnyBroker) => Promise<Result>): Promise<Result> {
-    if (this.#isClosed) throw new ClosedError('the engine');
+    this.#lifetime.requireOpen();
     const address = this.#addresses.get(nodeId);
     if (address === undefined && nodeId !== SEED) throw unavailableError('Kafka', `the broker ${nodeId} is down`);
     const links = this.#links.getOrInsertComputed(nodeId, () => new Map());

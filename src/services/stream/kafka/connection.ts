@@ -1,6 +1,5 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError } from '../../../base/core/errors.ts';
-import { unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
+import { unlessAborted, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import type { KafkaConnection } from './client.ts';
 import { fromKafka } from './errors.ts';
@@ -39,8 +38,8 @@ export class Connection<Client extends KafkaConnection> {
   readonly #clock: Clock;
   readonly #connect: () => Promise<Client>;
   readonly #disconnects = new Set<Promise<unknown>>();
+  readonly #lifetime = new Lifetime('the engine');
   #active: ActiveClient<Client> | undefined;
-  #isClosed = false;
 
   constructor(clock: Clock, connect: () => Promise<Client>) {
     this.#clock = clock;
@@ -53,7 +52,7 @@ export class Connection<Client extends KafkaConnection> {
    * @throws the error translated by `fromKafka`; ClosedError
    */
   async use<Result>(request: (client: Client) => Promise<Result>, signal?: AbortSignal): Promise<Result> {
-    if (this.#isClosed) throw new ClosedError('the engine');
+    this.#lifetime.requireOpen();
     signal?.throwIfAborted();
     const active = (this.#active ??= { client: this.#connect(), calls: new Set() });
     const call: Promise<Result> = active.client
@@ -67,10 +66,11 @@ export class Connection<Client extends KafkaConnection> {
     return unlessAborted(call, signal);
   }
 
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#discardClient();
-    await Promise.all(this.#disconnects);
+  close(): Promise<void> {
+    return this.#lifetime.close(async () => {
+      this.#discardClient();
+      await Promise.all(this.#disconnects);
+    });
   }
 
   #discardClient(): void {

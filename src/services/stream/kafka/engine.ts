@@ -1,8 +1,8 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { after } from '../../../base/waiting/index.ts';
+import { after, Lifetime } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { BACK_OFF, LINK_KEYS } from '../../engine-client/link.ts';
 import * as Engine from '../engine.ts';
@@ -106,7 +106,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
   readonly #writer: Writer;
   /** The readers by `keyOf`, each with a function that cancels its idle timer. */
   readonly #readers = new Map<string, { readonly reader: PartitionReader; readonly cancelIdleTimer: Cancel }>();
-  #closing: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the engine');
 
   constructor(options: KafkaStreamsOptions) {
     const clock = (this.#clock = options.clock ?? systemClock);
@@ -184,7 +184,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {
@@ -194,7 +194,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
   }
 
   #getReader(stream: Engine.StreamInfo): PartitionReader {
-    if (this.#closing !== undefined) throw new ClosedError('the engine');
+    this.#lifetime.requireOpen();
     const key = keyOf(stream);
     const { reader = new PartitionReader(this.#topics, stream), cancelIdleTimer } = this.#readers.get(key) ?? {};
     cancelIdleTimer?.();

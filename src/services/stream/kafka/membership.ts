@@ -1,5 +1,12 @@
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
-import { linkAbort, sleepInBackground, retryForever, waitAtMost, WakeablePause } from '../../../base/waiting/index.ts';
+import {
+  linkAbort,
+  sleepInBackground,
+  retryForever,
+  waitAtMost,
+  WakeablePause,
+  Lifetime,
+} from '../../../base/waiting/index.ts';
 import type { RetryOptions } from '../../../base/waiting/index.ts';
 import { ShardFailures } from '../../shards/failures.ts';
 import type { GroupMember, StreamInfo } from '../engine.ts';
@@ -39,20 +46,20 @@ export class KafkaMembership implements PartitionOwner {
   /** The member's id in Kafka. */
   memberId = '';
   readonly #context: MembershipContext;
-  readonly #closed = new AbortController();
+  readonly #left = new AbortController();
   readonly #leaseWakeUp: WakeablePause;
   readonly #failures: ShardFailures;
   readonly #sessionLoop: Promise<unknown>;
+  readonly #lifetime = new Lifetime('the consumer');
   #session: GroupLoop | undefined;
   /** The id that the member had when its last session failed. */
   #formerMemberId: string | undefined;
   #assignedPartitions: readonly number[] = [];
   #validUntil = -Infinity;
   #pendingRead: Promise<readonly KafkaCommit[]> | undefined;
-  #closing: Promise<void> | undefined;
 
   constructor(context: MembershipContext, member: GroupMember) {
-    const { signal } = this.#closed;
+    const { signal } = this.#left;
     this.name = `the group ${context.group} of the stream ${context.stream.name}`;
     this.member = member;
     this.reader = new PartitionReader(context.topics, context.stream);
@@ -69,7 +76,7 @@ export class KafkaMembership implements PartitionOwner {
   }
 
   get isWorking(): boolean {
-    return !this.isRebalancing && !this.#context.isPaused() && this.#closing === undefined;
+    return !this.isRebalancing && !this.#context.isPaused() && !this.#lifetime.isClosed;
   }
 
   /** Whether the member holds all partitions that Kafka has assigned to it. */
@@ -117,12 +124,12 @@ export class KafkaMembership implements PartitionOwner {
 
   /** Waits up to `drainMs` for the work on its partitions to end, and leaves the group. */
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {
     await this.#drain();
-    this.#closed.abort(new ClosedError('the consumer'));
+    this.#left.abort(new ClosedError('the consumer'));
     await this.#sessionLoop;
   }
 
@@ -156,18 +163,18 @@ export class KafkaMembership implements PartitionOwner {
     const declined = this.#failures.declined();
     const isFailing =
       this.#assignedPartitions.length > 0 && this.#assignedPartitions.every((partition) => partition in declined);
-    return isFailing && this.#context.hasOthers(this.#closed.signal);
+    return isFailing && this.#context.hasOthers(this.#left.signal);
   }
 
   /** Runs one Kafka session. @throws the error that ended it */
   async #runSession(): Promise<void> {
     const { clock } = this.retryOptions;
     while (this.joins > 0 && (await this.#shouldYieldPartitions()))
-      await sleepInBackground(clock, this.member.ttlMs, this.#closed.signal);
-    this.#closed.signal.throwIfAborted();
+      await sleepInBackground(clock, this.member.ttlMs, this.#left.signal);
+    this.#left.signal.throwIfAborted();
     const session = (this.#session = this.#startSession());
     const sessionEnd = new AbortController();
-    const unlink = linkAbort(sessionEnd, [session.signal, this.#closed.signal]);
+    const unlink = linkAbort(sessionEnd, [session.signal, this.#left.signal]);
     for (; !sessionEnd.signal.aborted; this.checkSession())
       await this.#leaseWakeUp.wait(
         this.ownedPartitions.size === 0 ? Infinity : this.#validUntil - clock.now(),

@@ -1,5 +1,6 @@
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { warn } from '../../../base/core/report.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { EngineTlsOptions } from '../../../io/client/tls.ts';
 import type { RedisAccess } from '../../../io/redis/address.ts';
 import { loadRedis } from '../../../io/redis/connection.ts';
@@ -77,12 +78,9 @@ export async function connectRedisStreams(options: RedisStreamsOptions): Promise
   };
   const store = createStore(new RedisEngine(Redis, storeSettings), pickOptions(options, STORE_KEYS));
   const engine = new RedisStreamEngine(Redis, settings, store);
-  try {
+  return Lifetime.closeOnFailure(engine, async () => {
     const streams = new Streams(engine, pickOptions(options, LINK_KEYS));
     for (const risk of await engine.findRisks()) warn(options, 'unsafe-setting', risk);
     return streams;
-  } catch (error) {
-    await engine.close();
-    throw error;
-  }
+  });
 }

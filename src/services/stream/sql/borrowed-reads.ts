@@ -3,7 +3,6 @@
  * separate read would deadlock. Borrowing is safe as long as the transaction has not used the stream tables, because it
  * then sees exactly their committed state.
  */
-import { sharedWeakSet } from '../../../base/core/copies.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
 import type { TableAccess } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
@@ -12,21 +11,21 @@ import { textOf } from '../../../io/sql/template.ts';
 import type { StoredRecord } from '../engine.ts';
 import type { StreamSession } from './tables.ts';
 
-/*
- * The open transactions that have accessed the stream tables. They may hold uncommitted changes, so unrelated reads
- * must not run in them.
- */
-
-const streamTransactions = /* @__PURE__ */ sharedWeakSet<DriverQuery>('streamTransactions');
-/**
- * The query functions created for borrowed reads. Their use does not count as the transaction accessing the stream
- * tables.
- */
-const borrowedQueries = /* @__PURE__ */ sharedWeakSet<DriverQuery>('borrowedQueries');
+/** The marks on a query function. */
+interface MarkedQuery extends DriverQuery {
+  /**
+   * Set on an open transaction that has accessed the stream tables. It may hold uncommitted changes, so unrelated reads
+   * must not run in it.
+   */
+  usesStreamTables?: true;
+  /** Set on the function of a borrowed read, whose use does not count as the transaction accessing the tables. */
+  isBorrowed?: true;
+}
 
 /** Records that the open transaction uses the stream tables. Call it for each session on those tables. */
-export function trackSession({ openTransaction }: Database, query: DriverQuery): void {
-  if (openTransaction !== undefined && !borrowedQueries.has(query)) streamTransactions.add(openTransaction);
+export function trackSession(database: Database, query: MarkedQuery): void {
+  const transaction: MarkedQuery | undefined = database.openTransaction;
+  if (transaction !== undefined && !query.isBorrowed) transaction.usesStreamTables = true;
 }
 
 /**
@@ -38,13 +37,13 @@ export async function readInOpenTransaction<Result>(
   signal: AbortSignal | undefined,
   read: (session: StreamSession) => Promise<Result>,
 ): Promise<Result | undefined> {
-  const transaction = access.database.openTransaction;
-  if (transaction === undefined || streamTransactions.has(transaction)) return undefined;
-  const query: DriverQuery = (text, values) => transaction(text, values);
-  borrowedQueries.add(query);
+  const transaction: MarkedQuery | undefined = access.database.openTransaction;
+  if (transaction === undefined || transaction.usesStreamTables) return undefined;
+  const query: MarkedQuery = (text, values) => transaction(text, values);
+  query.isBorrowed = true;
   try {
     const result = await access.inUserTransaction(query, signal, read);
-    return streamTransactions.has(transaction) ? undefined : result;
+    return transaction.usesStreamTables ? undefined : result;
   } catch (error) {
     if (isQuorateError(error, 'erased') || isQuorateError(error, 'stream-deleted')) throw error;
     return undefined; // the transaction may have ended

@@ -1,5 +1,5 @@
 import type { Cancel } from '../../../base/core/clock.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import { waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { TableAccess, type Connections } from '../../../io/sql/table-access.ts';
 import { SqlSession } from '../../../io/sql/session.ts';
@@ -49,9 +49,9 @@ export class SqlStreamEngine implements Engine.StreamEngine {
   readonly #ownStore: CoordinationStore | undefined;
   readonly #notifier: WakeNotifier;
   readonly #lockedKeys: LockedKeys;
+  readonly #lifetime = new Lifetime('the engine');
   /** Whether the last read returned a full page with more to follow. PostgreSQL then uses a prepared statement. */
   #isCatchingUp = false;
-  #closing: Promise<void> | undefined;
 
   /** @param ownsStore - whether the store has its tables under the same prefix, and is closed with the engine */
   constructor(connections: Connections, prefix: string, store: CoordinationStore, ownsStore: boolean, pollMs?: number) {
@@ -253,11 +253,11 @@ export class SqlStreamEngine implements Engine.StreamEngine {
   }
 
   watch(stream: Engine.StreamInfo, wake: (partition: number | null) => void): Cancel {
-    return this.#closing === undefined ? this.#notifier.watch(stream.id, () => wake(null)) : () => {};
+    return !this.#lifetime.isClosed ? this.#notifier.watch(stream.id, () => wake(null)) : () => {};
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {
