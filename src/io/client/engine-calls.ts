@@ -1,6 +1,6 @@
 import { withCallerStack } from '../../base/core/caller-stack.ts';
 import type { Clock } from '../../base/core/clock.ts';
-import { sharedWeakSet } from '../../base/core/copies.ts';
+import { sharedSymbol } from '../../base/core/copies.ts';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
 import { asInterruption } from '../../base/core/interruption.ts';
 import { watchTimeout } from '../../base/waiting/index.ts';
@@ -19,20 +19,21 @@ export interface EngineCallsOptions {
  */
 const MAX_IN_FLIGHT = 10_000;
 
-const maintenanceSignals = /* @__PURE__ */ sharedWeakSet<AbortSignal>('maintenanceSignals');
+const MAINTENANCE = /* @__PURE__ */ sharedSymbol('maintenance');
 
 /**
  * Exempts the call with this signal from the in-flight limit, so that load cannot starve session renewals. Each session
  * has at most one renewal in flight.
+ *
+ * @param signal - a signal that this library has created for one call
  */
 export function markAsMaintenance(signal: AbortSignal): AbortSignal {
-  maintenanceSignals.add(signal);
-  return signal;
+  return Object.assign(signal, { [MAINTENANCE]: true });
 }
 
 /** Whether {@link markAsMaintenance} has exempted this signal's call from the in-flight limit. */
 export const isMaintenance = (signal: AbortSignal | undefined): boolean =>
-  signal !== undefined && maintenanceSignals.has(signal);
+  signal !== undefined && MAINTENANCE in signal;
 
 /** Tracks an engine's in-flight calls. A call settles when it is answered, times out or is aborted, or on `close`. */
 export class EngineCalls {

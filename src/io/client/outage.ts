@@ -1,4 +1,4 @@
-import { sharedWeakMap } from '../../base/core/copies.ts';
+import { sharedWeakMap, INTERNALS } from '../../base/core/copies.ts';
 import { meaningOf } from '../../base/core/error-meaning.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import { reasonOf } from '../../base/core/reason.ts';
@@ -34,7 +34,10 @@ export class Outage {
 
 const outages = /* @__PURE__ */ sharedWeakMap<object, Outage>('outages');
 
-/** The outage record of a store, a job engine or a stream engine. */
+// SHIM: use `internalsOf(store).outage`, or an `Outage` of the link.
 export function outageOf(engine: object): Outage {
-  return outages.getOrInsertComputed(engine, () => new Outage());
+  return (
+    (engine as { [INTERNALS]?: { outage?: Outage } })[INTERNALS]?.outage ??
+    outages.getOrInsertComputed(engine, () => new Outage())
+  );
 }

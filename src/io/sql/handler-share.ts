@@ -3,11 +3,10 @@
  * a locked table cannot exhaust the application's pool. Each running handler holds one slot of this quota. The
  * library's SQL backends have a separate quota, because handlers may call them.
  */
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { after } from '../../base/waiting/index.ts';
 import type { Database } from './database.ts';
 import type { LeasedConnection } from './leased-connection.ts';
-import { knownPoolOf, type KnownPool } from './pools.ts';
+import { knownPoolOf } from './pools.ts';
 import type { Query } from './query.ts';
 import { Slots } from './slots.ts';
 import { statementsOf } from './statements.ts';
@@ -20,13 +19,11 @@ const IDLE_CHECK_MS = 1000;
  */
 const MAX_BLOCKED_CHECKS = 120;
 
-interface HandlerQuota {
+export interface HandlerQuota {
   readonly slots: Slots;
   /** How many more blocked handlers may free their slots, and still leave one connection to the application. */
   spareConnections: number;
 }
-
-const quotas = /* @__PURE__ */ sharedWeakMap<KnownPool, HandlerQuota>('handler-share.shares');
 
 interface HandlerOptions {
   /** Aborts the attempt: a statement that is still unanswered a second later is killed. */
@@ -55,9 +52,10 @@ export async function withinHandlerQuota<Result, Answer>(
 ): Promise<Answer> {
   const pool = knownPoolOf(database);
   if (pool === undefined) return open(work);
-  if (!quotas.has(pool))
-    quotas.set(pool, { slots: new Slots(pool.share), spareConnections: (pool.size ?? 0) - pool.share - 1 });
-  const quota = quotas.get(pool)!;
+  const quota = (pool.handlerQuota ??= {
+    slots: new Slots(pool.share),
+    spareConnections: (pool.size ?? 0) - pool.share - 1,
+  });
   const { slots } = quota;
   // `true` permits the use of all slots, including the slot that is normally reserved for session renewals.
   let tag: string | undefined = await slots.acquire(waitSignal, true);

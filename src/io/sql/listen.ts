@@ -1,7 +1,7 @@
 /** Subscribes to PostgreSQL's LISTEN/NOTIFY through a pool of `pg` or `postgres`. */
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { systemClock } from '../../base/core/system.ts';
 import { CLOSE_MS } from '../../base/waiting/work.ts';
+import { poolStateOf } from './pools.ts';
 import { SharedListener, type Listen, type ListeningConnection } from './shared-listen.ts';
 
 export type { Listen };
@@ -30,15 +30,18 @@ interface Pool {
   readonly options?: unknown;
 }
 
-/** The listening connection of each pool whose driver does not keep one itself. */
-export const poolListeners = /* @__PURE__ */ sharedWeakMap<object, SharedListener>('poolListeners');
+// SHIM: use `poolStateOf(pool).listener`.
+export const poolListeners = {
+  set: (pool: object, listener: SharedListener) => (poolStateOf(pool).listener = listener),
+};
 
 /**
  * Returns a {@link Listen} function if the pool's driver supports it. All channels of a pool share one connection
  * outside the pool, so a pool of size 1 still works.
  */
 export function listenerOf(pool: Pool, clock = systemClock): Listen | undefined {
-  if (poolListeners.has(pool)) return poolListeners.get(pool)!.listen;
+  const state = poolStateOf(pool);
+  if (state.listener !== undefined) return state.listener.listen;
   const { Client } = pool;
   if (typeof pool.listen === 'function') {
     return async (channel, onMessage, onEnd) => {
@@ -48,9 +51,8 @@ export function listenerOf(pool: Pool, clock = systemClock): Listen | undefined 
     };
   }
   if (typeof Client !== 'function') return undefined;
-  const listener = new SharedListener(() => listenWithPg(new Client(pool.options)), clock);
-  poolListeners.set(pool, listener);
-  return listener.listen;
+  state.listener = new SharedListener(() => listenWithPg(new Client(pool.options)), clock);
+  return state.listener.listen;
 }
 
 function listenWithPg(client: PgClient): ListeningConnection {

@@ -2,7 +2,6 @@
  * Lets an ORM take part in a transaction of this library. The ORM gets a proxy of the driver's connection, which routes
  * its statements through the transaction's queue (`Statements`) and rejects them once the transaction has ended.
  */
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import { transactionControlOf } from './transaction-state.ts';
 import type { DriverQuery } from './query.ts';
@@ -10,8 +9,6 @@ import { statementsOf, type Statements } from './statements.ts';
 
 type Method = (...args: unknown[]) => unknown;
 type Members = Record<string | symbol, unknown>;
-
-const proxyByTransaction = /* @__PURE__ */ sharedWeakMap<Statements, unknown>('proxyByTransaction');
 
 /**
  * Returns a transaction's underlying driver connection, for use with an ORM: a `pg` client, a reserved `postgres`
@@ -31,12 +28,9 @@ export function connectionOf<Connection = unknown>(query: DriverQuery): Connecti
       'the query function that the transaction passed to your callback, not a wrapper; and the connections of the Database must have a driver';
     throw new InvalidOptionError('query', query, allowed);
   }
-  if (!proxyByTransaction.has(statements)) {
-    const guard =
-      statements.dialect === 'sqlite' ? guardSqlite : typeof driver === 'function' ? guardPostgres : guardClient;
-    proxyByTransaction.set(statements, guard(driver as Members, statements));
-  }
-  return proxyByTransaction.get(statements) as Connection;
+  const guard =
+    statements.dialect === 'sqlite' ? guardSqlite : typeof driver === 'function' ? guardPostgres : guardClient;
+  return (statements.ormConnection ??= guard(driver as Members, statements)) as Connection;
 }
 
 /** A proxy for `target` in which each function in `replacements` wraps the member of the same name. */

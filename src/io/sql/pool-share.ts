@@ -4,7 +4,6 @@
  * found and killed on the server. `database.through(connect)` is a copy of the database that gets its connections from
  * `connect`.
  */
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import {
   backOffMs,
@@ -51,11 +50,6 @@ const MAX_KILL_ATTEMPTS = 20;
 /** The backoff between checks that a killed statement has stopped. */
 const CHECK_BACKOFF = { backoffMs: 50, maxBackoffMs: 1000 };
 
-const shares = /* @__PURE__ */ sharedWeakMap<
-  KnownPool,
-  { readonly inPool: PoolShare; readonly extra: PoolShare | undefined }
->('pool-share.shares');
-
 /**
  * Returns the database to use for one engine call. All engines together are limited to a share of the pool. When the
  * signal aborts, the call loses its connection and its statement is killed on the server. A pool from an unknown driver
@@ -66,11 +60,10 @@ const shares = /* @__PURE__ */ sharedWeakMap<
 export function scopeToCall(database: Database, signal?: AbortSignal): Database {
   const pool = knownPoolOf(database);
   if (pool === undefined) return database;
-  if (!shares.has(pool)) {
-    const extra = pool.connectExtra && new PoolShare(database, { share: 1, connect: pool.connectExtra });
-    shares.set(pool, { inPool: new PoolShare(database, pool), extra });
-  }
-  const { inPool, extra } = shares.get(pool)!;
+  const { inPool, extra } = (pool.shares ??= {
+    inPool: new PoolShare(database, pool),
+    extra: pool.connectExtra && new PoolShare(database, { share: 1, connect: pool.connectExtra }),
+  });
   if (extra === undefined || !isMaintenance(signal)) return database.through(() => inPool.acquire(signal));
   return database.through(() => inPool.acquireWithFallback(extra, signal));
 }
@@ -88,8 +81,7 @@ export function withSeparateShare(database: Database, share: number): Database {
 
 /** Resolves when all statements aborted so far have stopped running on the server. */
 export async function drainStatements(database: Database): Promise<void> {
-  const pool = knownPoolOf(database);
-  const share = pool && shares.get(pool)?.inPool;
+  const share = knownPoolOf(database)?.shares?.inPool;
   if (share) await Promise.all(share.pendingReleases);
 }
 
@@ -100,7 +92,7 @@ interface Slot {
 }
 
 /** A quota of a pool's connections. An aborted call keeps its slot until its statement has stopped on the server. */
-class PoolShare {
+export class PoolShare {
   /** One promise per acquired connection, which resolves when its slot is freed. */
   readonly pendingReleases = new Set<Promise<unknown>>();
   readonly #database: Database;

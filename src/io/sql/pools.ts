@@ -4,6 +4,10 @@
  */
 import { sharedWeakMap } from '../../base/core/copies.ts';
 import type { Database, SqlConnection } from './database.ts';
+import type { HandlerQuota } from './handler-share.ts';
+import type { PoolShare } from './pool-share.ts';
+import type { SharedListener } from './shared-listen.ts';
+import type { WakeNotifier } from './wake-notifier.ts';
 
 /** Acquires a connection. */
 export type Connect = () => Promise<SqlConnection>;
@@ -17,16 +21,37 @@ export interface KnownPool {
   readonly connect: Connect;
   /** Opens a connection outside the pool. Releasing the connection closes it. */
   connectExtra?: Connect | undefined;
+  /** The engines' quota in the pool, and the quota of the connection outside it. Created on first use. */
+  shares?: { readonly inPool: PoolShare; readonly extra: PoolShare | undefined };
+  /** The quota of the transactions in which handlers run. Created on first use. */
+  handlerQuota?: HandlerQuota;
 }
 
-/** Keyed by the driver's pool, which several databases may share. */
-const knownPools = /* @__PURE__ */ sharedWeakMap<object, KnownPool>('knownPools');
+/** The state that all users of a driver's pool share. A database without such a pool stands for its own pool. */
+interface PoolState {
+  known?: KnownPool | undefined;
+  /** The listening connection, if the driver does not keep one itself. */
+  listener?: SharedListener;
+  /** Whether the connections of a `pg` pool change their server session, as behind PgBouncer. */
+  isBehindPooler?: boolean;
+  /** Carries the wakes of all transaction tables in the pool. */
+  sagaNotifier?: WakeNotifier;
+  /** The `Admission` of the pool's XA branches. */
+  xaAdmission?: object;
+}
+
+const poolStates = /* @__PURE__ */ sharedWeakMap<object, PoolState>('poolStates');
+
+/** Returns the state of a driver's pool. It is kept in a table, because the pool belongs to the application. */
+export function poolStateOf(pool: object): PoolState {
+  return poolStates.getOrInsertComputed(pool, () => ({}));
+}
 
 /** Records which pool a database was created from. */
 export function registerPool(pool: object, database: Database, knownPool: KnownPool | undefined): Database {
   // Not enumerable, so that logging a database does not print the pool's password.
   Object.defineProperty(database, 'poolOrigin', { value: { pool, database }, configurable: true });
-  if (knownPool !== undefined && !knownPools.has(pool)) knownPools.set(pool, knownPool);
+  poolStateOf(pool).known ??= knownPool;
   return database;
 }
 
@@ -40,7 +65,7 @@ export function poolOf(database: Database): object {
  * the pool would bypass the wrapper's methods.
  */
 export function knownPoolOf(database: Database): KnownPool | undefined {
-  return database.poolOrigin?.database === database ? knownPools.get(poolOf(database)) : undefined;
+  return database.poolOrigin?.database === database ? poolStates.get(poolOf(database))?.known : undefined;
 }
 
 /** A pool of `postgres` runs LISTEN on a separate connection. */

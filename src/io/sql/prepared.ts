@@ -3,9 +3,10 @@
  * as PgBouncer, which switches sessions. Only marked statements are prepared, and only while no pooler has been
  * detected.
  */
-import { sharedWeakMap, sharedWeakSet } from '../../base/core/copies.ts';
+import { sharedWeakMap } from '../../base/core/copies.ts';
 import { crc32 } from '../../base/core/crc32.ts';
 import { encoder } from '../../base/core/utf8.ts';
+import { poolStateOf } from './pools.ts';
 
 /** The SQLSTATEs for a prepared statement that is missing, or exists already. In both cases nothing was executed. */
 const SESSION_MISMATCH_CODES: readonly unknown[] = ['26000', '42P05'];
@@ -20,9 +21,6 @@ const MAX_PREPARED = 100;
 
 /** For each `pg` client, the names of its prepared statements, keyed by statement text. */
 const namesByClient = /* @__PURE__ */ sharedWeakMap<PgClient, Map<string, string>>('namesByClient');
-
-/** The `pg` pools whose connections do not stay on one server session, as behind PgBouncer. */
-const poolsBehindPooler = /* @__PURE__ */ sharedWeakSet<object>('poolsBehindPooler');
 
 interface PgClient {
   query(statement: string | { readonly name: string; readonly text: string }, values: unknown[]): Promise<unknown>;
@@ -48,11 +46,12 @@ export const hasPrepareMark = (text: unknown): boolean => typeof text === 'strin
 /** Runs a statement on a client of `pg`, under a name if {@link markPrepared} has marked it. */
 export function queryPg(pool: object, client: PgClient, text: string, values: unknown[]): Promise<unknown> {
   const supportsNames = 'connectionParameters' in client; // a custom pool may accept only strings
-  const name = hasPrepareMark(text) && supportsNames && !poolsBehindPooler.has(pool) ? nameOf(client, text) : undefined;
+  const name =
+    hasPrepareMark(text) && supportsNames && !poolStateOf(pool).isBehindPooler ? nameOf(client, text) : undefined;
   if (name === undefined) return client.query(text, values);
   return client.query({ name, text }, values).catch((error: unknown) => {
     if (!SESSION_MISMATCH_CODES.includes((error as { readonly code?: unknown }).code)) throw error;
-    poolsBehindPooler.add(pool);
+    poolStateOf(pool).isBehindPooler = true;
     return client.query(text, values);
   });
 }

@@ -2,7 +2,7 @@
  * The statement queue of one SQL transaction. It also detects when the transaction ends early: either an error aborts
  * it, or a user statement such as COMMIT splits it into several transactions.
  */
-import { sharedWeakMap } from '../../base/core/copies.ts';
+import { INTERNALS } from '../../base/core/copies.ts';
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { causesOf } from '../../base/core/reason.ts';
 import type { WarnOnce } from '../../base/core/report.ts';
@@ -22,19 +22,19 @@ import { withoutPrepareMark } from './prepared.ts';
 import type { DriverQuery, Query } from './query.ts';
 import { StatementQueue } from './statement-queue.ts';
 
-/** Maps each transaction's query function to the transaction, across all databases. */
-const transactions = /* @__PURE__ */ sharedWeakMap<DriverQuery, Statements>('statements.transactions');
-
 /**
  * Calls `listener` once the transaction of a query has committed; never for transactions that a `Database` did not
  * begin.
  */
 export function afterCommit(query: DriverQuery, listener: () => void): void {
-  transactions.get(query)?.listeners.add(listener);
+  statementsOf(query)?.listeners.add(listener);
 }
 
-/** Returns the transaction that a query function belongs to. */
-export const statementsOf = (query: DriverQuery): Statements | undefined => transactions.get(query);
+/** Returns the transaction that a query function belongs to. A proxy of the function belongs to none. */
+export function statementsOf(query: DriverQuery): Statements | undefined {
+  const statements = (query as { readonly [INTERNALS]?: Statements } | undefined)?.[INTERNALS];
+  return statements?.run === query ? statements : undefined;
+}
 
 const SPLIT_MESSAGE =
   'a statement of the work has ended its transaction; leave out BEGIN, COMMIT and ROLLBACK, and in MariaDB and MySQL ' +
@@ -52,6 +52,8 @@ export class Statements {
   readonly listeners = new Set<() => void>();
   /** Whether a user statement has ended the transaction early, so that part of the work may already be committed. */
   isPartlyCommitted = false;
+  /** The proxy of the driver's connection that `connectionOf` has given to an ORM. */
+  ormConnection: unknown;
   readonly dialect: SqlDialect;
   readonly connection: LeasedConnection;
   readonly #bounds: TransactionBounds;
@@ -73,7 +75,7 @@ export class Statements {
     this.dialect = dialect;
     this.#bounds = bounds;
     this.#warnOnce = warnOnce;
-    transactions.set(this.run, this);
+    Object.defineProperty(this.run, INTERNALS, { value: this });
   }
 
   readonly run: Query = async (text, values = []) => {

@@ -3,7 +3,6 @@
  * transaction settings, and error translation. A qualifier is the schema prefix of a table name. `TransactionBounds`
  * are the statements that begin, commit (`end`) and roll back (`undo`) a transaction.
  */
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { isTemporary } from '../../base/core/error-meaning.ts';
 import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
 import type { LogOptions } from '../../base/core/report.ts';
@@ -82,6 +81,8 @@ export interface Connections extends LogOptions {
   readonly listen: Listen | undefined;
   /** The schema of the tables, if their prefix has none. @defaultValue what `locate` finds */
   readonly schema?: string | undefined;
+  /** The qualifier of the tables, once it is known. Engines on the same connections share it, such as streams and their store. */
+  qualifier?: string;
   readonly close?: () => Promise<void>;
 }
 
@@ -105,9 +106,6 @@ interface Tables<Session> {
   readonly aroundCreation?: ((create: () => Promise<void>, qualifier: string) => Promise<void>) | undefined;
   readonly sessionOf: (query: DriverQuery, qualifier: string) => Session;
 }
-
-/** The qualifier of the tables, once it is known. It is shared by engines on the same connections, such as streams and their store. */
-const qualifiers = /* @__PURE__ */ sharedWeakMap<Connections, string>('table-access.qualifiers');
 
 /** Runs an engine's SQL sessions. Creates missing tables first, and translates database errors into engine errors. */
 export class TableAccess<Session> {
@@ -229,13 +227,13 @@ export class TableAccess<Session> {
   }
 
   get #qualifier(): string {
-    return qualifiers.get(this.#connections) ?? '';
+    return this.#connections.qualifier ?? '';
   }
 
   async #locate(query: Query): Promise<string> {
     const [{ schema }, { lastTable }] = [this.#connections, this.#tables];
     if (schema !== undefined && !lastTable.includes('.')) return qualifierIn(this.database.dialect, schema);
-    return qualifiers.get(this.#connections) ?? (await locate(this.database, query, lastTable)).qualifier;
+    return this.#connections.qualifier ?? (await locate(this.database, query, lastTable)).qualifier;
   }
 
   /** Looks up the tables from within the user's transaction. */
@@ -249,7 +247,7 @@ export class TableAccess<Session> {
     // Skip the format check on MySQL: reading a row would fix the read snapshot of the user's transaction too early.
     if (dialect !== 'mysql') await checkFormatIn(dialect, query, qualifyTables(this.schema, qualifier));
     if (!(await hasTable(dialect, query, qualifier + this.#tables.lastTable))) return;
-    this.#hasTables ||= qualifiers.getOrInsert(this.#connections, qualifier) === qualifier;
+    this.#hasTables ||= (this.#connections.qualifier ??= qualifier) === qualifier;
   }
 
   async #prepare(): Promise<void> {
@@ -257,7 +255,8 @@ export class TableAccess<Session> {
     const { what: contentName, aroundCreation = (create) => create() } = this.#tables;
     const qualifier = await database.connection(async (query) => {
       await checkServer(database.dialect, query, contentName);
-      return qualifiers.getOrInsert(this.#connections, await this.#locate(query));
+      const located = await this.#locate(query);
+      return (this.#connections.qualifier ??= located);
     });
     const create = (): Promise<void> =>
       prepareTables(database, qualifyTables(this.schema, qualifier), this.#connections);

@@ -1,5 +1,4 @@
 import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
 import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
 import { asInterruption } from '../../base/core/interruption.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
@@ -7,17 +6,9 @@ import { afterEffects } from '../../base/core/outcome.ts';
 import type { Report } from '../../base/core/report.ts';
 import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal, observeLease } from '../../base/waiting/index.ts';
 import { closeAfterDrain } from '../../base/waiting/work.ts';
-import { outageOf } from '../../io/client/outage.ts';
+import type { Outage } from '../../io/client/outage.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
-import {
-  setStoreOptions,
-  logOptionsOf,
-  randomOf,
-  createStoreReporter,
-  SESSION_FAILED,
-  WATCH_FAILED,
-  type StoreOptions,
-} from './background.ts';
+import { logOptionsOf, createStoreReporter, SESSION_FAILED, WATCH_FAILED, type StoreOptions } from './background.ts';
 import {
   checkKey,
   checkPrefix,
@@ -27,9 +18,10 @@ import {
   checkWriteOptions,
   copyValue,
 } from './checks.ts';
-import { beginDrain, closingOf, drainStore, holdersOf, needsDrain } from './drain.ts';
+import { beginDrain, drainStore, needsDrain } from './drain.ts';
 import type { StoreEngine } from './engine.ts';
 import type { Entry } from './entry.ts';
+import { internalsOf, StoreInternals } from './internals.ts';
 import type { OwnWrite, OwnWrites } from './own-writes.ts';
 import { runFiniteWait } from './recipes/holders.ts';
 import {
@@ -63,9 +55,7 @@ import { watchEvents } from './watches.ts';
  * @group Inner
  */
 export function createStore(engine: StoreEngine, options: StoreOptions = {}): CoordinationStore {
-  const store = new EngineStore(engine);
-  setStoreOptions(store, checkOptionKeys('createStore', options, STORE_KEYS));
-  return store;
+  return new EngineStore(engine, checkOptionKeys('createStore', options, STORE_KEYS));
 }
 
 /**
@@ -73,47 +63,29 @@ export function createStore(engine: StoreEngine, options: StoreOptions = {}): Co
  * cannot count keys without listing them.
  */
 export async function countKeys(store: CoordinationStore, prefix: string): Promise<number | undefined> {
-  return isInstance(store, EngineStore) ? classOf(store).count(store, prefix) : undefined;
+  const { engine, closed } = internalsOf(store);
+  if (engine?.count === undefined) return undefined;
+  checkPrefix(store, prefix);
+  closed.signal.throwIfAborted();
+  return engine.count(prefix, undefined);
 }
-
-/** Returns the engine of a store that `createStore` created, or `undefined` for any other store. */
-export function engineOf(store: CoordinationStore): StoreEngine | undefined {
-  return isInstance(store, EngineStore) ? classOf(store).engineOf(store) : undefined;
-}
-
-/**
- * Returns the store's own class. A process may load several copies of this package, and only the class that created a
- * store can read its private fields.
- */
-const classOf = (store: EngineStore): typeof EngineStore => store.constructor as typeof EngineStore;
 
 /** The keys of {@link StoreOptions}. */
 export const STORE_KEYS = 'onError log random';
 
 class EngineStore implements CoordinationStore {
-  /** @internal */
-  static get classId(): symbol {
-    return sharedSymbol('EngineStore');
-  }
-
   readonly #engine: StoreEngine;
   readonly #sessions = new Set<Session>();
   readonly #ownWrites = new Set<OwnWrites>();
-  readonly #shutdown = closingOf(this).closed;
-  readonly #outage = outageOf(this);
+  readonly #internals: StoreInternals;
+  readonly #outage: Outage;
   #closing: Promise<void> | null = null;
   #isClosed = false;
 
-  constructor(engine: StoreEngine) {
+  constructor(engine: StoreEngine, options: StoreOptions) {
     this.#engine = engine;
-  }
-
-  static count(store: EngineStore, prefix: string): Promise<number> | undefined {
-    return store.#engine.count?.(checkPrefix(store, prefix), store.#checkCall({}));
-  }
-
-  static engineOf(store: EngineStore): StoreEngine {
-    return store.#engine;
+    this.#internals = StoreInternals.attach(this, options, engine);
+    this.#outage = this.#internals.outage;
   }
 
   get engine(): string {
@@ -157,13 +129,13 @@ class EngineStore implements CoordinationStore {
       openedAt,
       session: opened,
       report,
-      random: randomOf(this),
+      random: this.#internals.random,
       storeOutage: this.#outage,
     });
     this.#sessions.add(session);
     observeLease(clock, opened.ttlMs, () => !session.signal.aborted);
     onAbort(session.signal, () => void this.#removeSessionWhenEnded(session));
-    if (this.#shutdown.signal.aborted) await session.close();
+    if (this.#internals.closed.signal.aborted) await session.close();
     return session;
   }
 
@@ -282,8 +254,8 @@ class EngineStore implements CoordinationStore {
     report: Report,
   ): AsyncGenerator<WatchEvent, void, undefined> {
     const controller = new AbortController();
-    const unlink = linkAbort(controller, [signal, this.#shutdown.signal]);
-    const unregister = holdersOf(this).registerWatch(controller);
+    const unlink = linkAbort(controller, [signal, this.#internals.closed.signal]);
+    const unregister = this.#internals.holders.registerWatch(controller);
     let release = this.#holdProcess();
     try {
       controller.signal.throwIfAborted();
@@ -320,7 +292,7 @@ class EngineStore implements CoordinationStore {
     const callerSignal = this.#checkCall(checkOptionKeys('untilGone', options, 'signal', logOptionsOf(this)));
     if (engine.untilGone !== undefined) {
       const report = createStoreReporter(this, {}, WATCH_FAILED);
-      return withAnySignal([callerSignal, this.#shutdown.signal], (signal) =>
+      return withAnySignal([callerSignal, this.#internals.closed.signal], (signal) =>
         retryWatch(this, signal, report, () => engine.untilGone!(key, signal)),
       ).finally(this.#holdProcess());
     }
@@ -339,7 +311,7 @@ class EngineStore implements CoordinationStore {
   }
 
   close(): Promise<void> {
-    const holders = holdersOf(this);
+    const holders = this.#internals.holders;
     holders.exemptCaller();
     beginDrain(this);
     const closing = closeAfterDrain(null, () => (this.#closing ??= this.#close()));
@@ -349,7 +321,7 @@ class EngineStore implements CoordinationStore {
   async #close(): Promise<void> {
     if (needsDrain(this)) await drainStore(this);
     this.#isClosed = true;
-    this.#shutdown.abort(new ClosedError(`the store (${this.engine})`));
+    this.#internals.closed.abort(new ClosedError(`the store (${this.engine})`));
     await Promise.all(Array.from(this.#sessions, (session) => session.close()));
     await this.#engine.close();
   }
@@ -364,3 +336,6 @@ function handleWriteError(error: unknown, session: Session | undefined): unknown
   if (session !== undefined && isQuorateError(error, 'session-lost')) loseSession(session);
   return error;
 }
+
+// SHIM: use `internalsOf(store).engine`.
+export const engineOf = (store: CoordinationStore) => internalsOf(store).engine;

@@ -2,8 +2,9 @@ import type { Clock } from '../../base/core/clock.ts';
 import { pickOptions } from '../../base/core/options.ts';
 import type { EngineTlsOptions } from '../../io/client/tls.ts';
 import type { StoreOptions } from './background.ts';
-import { createStore, engineOf, STORE_KEYS } from './create-store.ts';
+import { createStore, STORE_KEYS } from './create-store.ts';
 import type { StoreEngine } from './engine.ts';
+import { internalsOf } from './internals.ts';
 import { lazyEngine, type EngineOutline } from './lazy-engine.ts';
 import type { CoordinationStore } from './store.ts';
 
@@ -71,7 +72,7 @@ export async function openAndStartStore(
   };
   if (options.lazyConnect !== true) return start();
   return createStore(
-    lazyEngine(outline, async () => engineOf(await start())!),
+    lazyEngine(outline, async () => internalsOf(await start()).engine!),
     pickOptions(options, STORE_KEYS),
   );
 }

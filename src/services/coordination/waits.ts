@@ -14,7 +14,7 @@ import {
 } from '../../base/waiting/index.ts';
 import { throttleReports } from '../../io/client/errors.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
-import { routeSignalOf, randomOf } from './background.ts';
+import { internalsOf } from './internals.ts';
 import type { CoordinationStore } from './store.ts';
 
 /** Options of calls that wait for other processes, such as `lock`. */
@@ -95,14 +95,8 @@ export function retryCall<Result>(
   mayRetry?: (error: unknown) => boolean,
 ): Promise<Result> {
   const { backoffMs, maxBackoffMs } = CALL_BACKOFF;
-  const options = {
-    backoffMs,
-    maxBackoffMs,
-    clock: store.clock,
-    signal,
-    random: randomOf(store),
-    retrySignal: routeSignalOf(store),
-  };
+  const { random, access } = internalsOf(store);
+  const options = { backoffMs, maxBackoffMs, clock: store.clock, signal, random, retrySignal: access?.retrySignal };
   return retryTemporary(options, attempt, mayRetry);
 }
 
@@ -122,7 +116,7 @@ export function retryWatch<Result>(
 
 /** The options of `retryForever` for work on a store. */
 export function backgroundRetryOptions(store: CoordinationStore, signal: AbortSignal): RetryOptions {
-  return { ...BACKGROUND_BACKOFF, clock: store.clock, signal, random: randomOf(store) };
+  return { ...BACKGROUND_BACKOFF, clock: store.clock, signal, random: internalsOf(store).random };
 }
 
 /** Sleeps for the backoff that follows the given number of failures. @throws the reason of the signal */
@@ -131,7 +125,7 @@ export function backOffAfter(
   failures: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  return sleep(store.clock, backOffMs(CALL_BACKOFF, failures, randomOf(store)), signal);
+  return sleep(store.clock, backOffMs(CALL_BACKOFF, failures, internalsOf(store).random), signal);
 }
 
 /** Retries an attempt whose session was lost. The first retry is immediate, since a new session usually helps. */

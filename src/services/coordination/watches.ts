@@ -1,6 +1,6 @@
 /** Implements `store.watch` on top of what an engine offers: a change history, pushed changes, or polling. */
 import type { Clock } from '../../base/core/clock.ts';
-import { sharedWeakSet } from '../../base/core/copies.ts';
+import { sharedSymbol } from '../../base/core/copies.ts';
 import type { Report } from '../../base/core/report.ts';
 import { WakeablePause } from '../../base/waiting/index.ts';
 import type { StoreEngine } from './engine.ts';
@@ -42,11 +42,11 @@ export function revisionOf(change: StoreChange): bigint {
   return change.type === 'put' ? change.entry.revision : change.revision;
 }
 
-const midBatchEvents = /* @__PURE__ */ sharedWeakSet<WatchEvent>('midBatchEvents');
+const HAS_MORE = /* @__PURE__ */ sharedSymbol('hasMoreInBatch');
 
 /** Whether more events of the same batch follow. A consumer that rebuilds a list can then wait for the last one. */
 export function hasMoreInBatch(event: WatchEvent): boolean {
-  return midBatchEvents.has(event);
+  return HAS_MORE in event;
 }
 
 /**
@@ -54,12 +54,9 @@ export function hasMoreInBatch(event: WatchEvent): boolean {
  * object to several watches.
  */
 function markBatch(changes: readonly StoreChange[]): readonly StoreChange[] {
-  return changes.map((change, index) => {
-    if (index === changes.length - 1) return change;
-    const copy = { ...change };
-    midBatchEvents.add(copy);
-    return copy;
-  });
+  return changes.map((change, index) =>
+    index === changes.length - 1 ? change : Object.defineProperty({ ...change }, HAS_MORE, { value: true }),
+  );
 }
 
 /** Watches a prefix with the best mechanism that the engine supports. */

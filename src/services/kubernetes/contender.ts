@@ -16,6 +16,7 @@ import type { RemoteLease } from './remote-lease.ts';
 export class Contender {
   readonly #remote: RemoteLease;
   readonly #abortsOnRelease: boolean;
+  readonly #queues = new Map<string, LocalLockQueue>();
   /** The delay between attempts of the first queued call. A local release cuts it short. */
   readonly #wakeUp: WakeablePause;
   /** A promise for each claim that has been neither granted nor released yet. */
@@ -35,7 +36,7 @@ export class Contender {
   acquire(call: string, options: LockOptions): Promise<LeaseGrant> {
     const { key, settings } = this.#remote;
     const wait = (signal = new AbortController().signal): Promise<LeaseGrant> => {
-      const queue = LocalLockQueue.of(this, key);
+      const queue = LocalLockQueue.of(this.#queues, key);
       const poll = (sharedSignal: AbortSignal): Promise<LeaseGrant> =>
         this.#withClaim((claim) => this.#pollUntilAcquired(claim, queue, sharedSignal));
       const acquisition = queue.enter(false, signal, poll, key);

@@ -146,7 +146,6 @@ export function resolveRouterSettings(options: ReplicaRouterOptions): RouterSett
     throw new InvalidOptionError('the dialect of servers', [...dialects].join(' and '), 'the same for all');
   const replicaOnly = checkList('replicaOnly', options.replicaOnly ?? [], 'names of servers');
   const balancer = options.balancer ?? new PowerOfTwoChoices([], { random });
-  (Object(balancer) as { pick: () => unknown }).pick;
   const namesByOption = { replicaOnly, monitors: [...monitors.keys()], balancer: balancer.nodes };
   for (const [option, names] of Object.entries(namesByOption)) {
     const unknown = names.find((name) => !servers.has(name));

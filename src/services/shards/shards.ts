@@ -17,8 +17,9 @@ import {
 import { addWork } from '../../base/waiting/work.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import { RequestError } from '../../io/requests/request.ts';
-import { logOptionsOf, randomOf, createStoreReporter } from '../coordination/background.ts';
+import { logOptionsOf, createStoreReporter } from '../coordination/background.ts';
 import { checkName, requireFencing } from '../coordination/checks.ts';
+import { internalsOf } from '../coordination/internals.ts';
 import { checkTtl } from '../coordination/session.ts';
 import type { CoordinationStore } from '../coordination/store.ts';
 import { backgroundRetryOptions, retryCall, signalOf } from '../coordination/waits.ts';
@@ -167,7 +168,7 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
 
 /** Generates a random, unique id. */
 export function randomLabel(store: CoordinationStore): string {
-  const random = randomOf(store);
+  const random = internalsOf(store).random;
   return random === undefined ? systemRandomId().slice(0, 20) : Math.floor(random() * 2 ** 52).toString(36);
 }
 
@@ -205,7 +206,7 @@ export class Shards implements AsyncDisposable {
     this.id = id;
     this.owns = ttlMs !== null;
     this.clock = settings.clock;
-    this.random = randomOf(settings.store);
+    this.random = internalsOf(settings.store).random;
     this.waiters = new Waiters(settings.clock, `the shards ${settings.name}`);
     this.#address = address;
     this.#settings = { ...settings, changed: () => this.#notifyChange() };

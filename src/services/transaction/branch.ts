@@ -1,9 +1,8 @@
 /**
- * The interface of a transaction branch. The weak sets and maps below let the coordinator and the built-in branches
- * exchange facts that the public interface does not expose. They are keyed by object identity, so a user's copy of a
- * branch is treated as a custom branch unless noted otherwise.
+ * The interface of a transaction branch. Through `INTERNALS`, the coordinator and the built-in branches also exchange
+ * facts that the public interface does not expose.
  */
-import { sharedWeakMap, sharedWeakSet } from '../../base/core/copies.ts';
+import { INTERNALS } from '../../base/core/copies.ts';
 import { QuorateError } from '../../base/core/errors.ts';
 import type { Query } from '../../io/sql/query.ts';
 import type { BranchFence } from './fence.ts';
@@ -60,16 +59,25 @@ export interface RecallingBranch<Result> extends Branch<Result> {
  */
 export type BranchWork<Result> = (query: Query, context: BranchContext) => Result | Promise<Result>;
 
-/**
- * Branches whose work ends as a prepared database transaction. They can be confirmed concurrently and repeatedly.
- * Copies of a branch are excluded, because they may behave differently.
- */
-export const preparedBranches = /* @__PURE__ */ sharedWeakSet<object>('preparedBranches');
+/** What the coordinator knows about the earlier calls of a branch. */
+interface CallInternals {
+  /** Set for a `run` if no earlier call took effect. */
+  isFirst?: boolean;
+  /** Set for a `cancel` if `run` was recorded in the fence table, which deduplicates a branch's operations. */
+  readonly isAfterRun?: boolean;
+}
 
-/** Contexts of `run` calls for which the coordinator knows that no earlier call took effect. */
-export const firstCalls = /* @__PURE__ */ sharedWeakSet<BranchContext>('firstCalls');
+/** Adds the coordinator's knowledge to the context of a call. A copy of the context does not have it. */
+export function markCall(context: BranchContext, value: CallInternals): void {
+  Object.defineProperty(context, INTERNALS, { value });
+}
 
-/** The error for one of {@link firstCalls} that finds its work done, which an earlier transaction must have done. */
+/** Returns what {@link markCall} has added to a context. */
+export function callOf(context: BranchContext): CallInternals {
+  return (context as { readonly [INTERNALS]?: CallInternals })[INTERNALS] ?? {};
+}
+
+/** The error for a first call that finds its work done, which an earlier transaction must have done. */
 export function reusedIdError({ transaction, branch }: BranchContext): QuorateError {
   const remedy = 'choose a new id, or clean rows of the fence once they are older than keepMs';
   return new QuorateError(
@@ -77,12 +85,6 @@ export function reusedIdError({ transaction, branch }: BranchContext): QuorateEr
     `the fence has step ${branch} of an earlier transaction ${transaction}; ${remedy}`,
   );
 }
-
-/**
- * Contexts of `cancel` calls for which the coordinator knows that `run` was recorded in the fence table, which
- * deduplicates a branch's operations.
- */
-export const callsAfterRun = /* @__PURE__ */ sharedWeakSet<BranchContext>('callsAfterRun');
 
 /** A step's work that runs in one database transaction, which the coordinator's own writes can share. */
 export interface JointWork {
@@ -97,26 +99,34 @@ export interface JointWork {
 }
 
 /**
- * Maps a branch to its equivalent {@link JointWork}. Copies of a branch are excluded, because they may behave
- * differently.
- */
-export const jointWorks = /* @__PURE__ */ sharedWeakMap<object, JointWork>('jointWorks');
-
-/**
  * The kind of a built-in branch, which is stored with each step because one kind cannot confirm or cancel the work of
- * another. A `held` branch keeps its database transaction open until the decision.
+ * another. A `held` branch keeps its database transaction open until the decision. An `XA` branch ends as a prepared
+ * database transaction, so it can be confirmed concurrently and repeatedly.
  */
 export type BranchKind = 'inDatabase' | 'XA' | 'AT' | 'held';
 
-/**
- * The kind of each built-in branch other than XA. Copies of a branch are excluded, because they may behave differently.
- */
-export const branchKinds = /* @__PURE__ */ sharedWeakMap<object, BranchKind>('branchKinds');
+interface BranchInternals {
+  readonly branch: object;
+  readonly kind: BranchKind;
+  /** The equivalent of the branch's `run`, if the coordinator can share its database transaction. */
+  readonly jointWork: JointWork | undefined;
+}
+
+/** Marks a branch as built in, and returns it. */
+export function asBuiltIn<Marked extends object>(branch: Marked, kind: BranchKind, jointWork?: JointWork): Marked {
+  return Object.defineProperty(branch, INTERNALS, { value: { branch, kind, jointWork } satisfies BranchInternals });
+}
+
+/** A copy or a proxy of a built-in branch counts as a custom branch, because it may behave differently. */
+function internalsOf(branch: { readonly [INTERNALS]?: BranchInternals }): BranchInternals | undefined {
+  const internals = branch[INTERNALS];
+  return internals?.branch === branch ? internals : undefined;
+}
 
 /** The kind of a built-in branch, or `undefined` for a custom branch. */
-export function kindOf(branch: object): BranchKind | undefined {
-  return preparedBranches.has(branch) ? 'XA' : branchKinds.get(branch);
-}
+export const kindOf = (branch: object): BranchKind | undefined => internalsOf(branch)?.kind;
+
+export const jointWorkOf = (branch: object): JointWork | undefined => internalsOf(branch)?.jointWork;
 
 /** Lets a branch whose work can be lost vote before the coordinator decides. */
 export interface Voter {
@@ -130,8 +140,20 @@ export interface Voter {
   withdraw(transaction: string, branch: string): void;
 }
 
-/** Voters, keyed by the branch's `confirm` function so that a copy of the branch votes too. */
-export const voters = /* @__PURE__ */ sharedWeakMap<object, Voter>('branch.voters');
+/** Facts about a branch that travel with its `confirm` or `cancel` function, so that they hold for its copies too. */
+interface OperationInternals {
+  /** Set on `confirm`. */
+  readonly voter?: Voter;
+  /** Set on `cancel` if the branch must be compensated even if `run` reports that it had no effect. */
+  readonly isAlwaysCalled?: boolean;
+}
 
-/** The `cancel` functions of branches that must be compensated even if `run` reports that it had no effect. */
-export const alwaysCancelled = /* @__PURE__ */ sharedWeakSet<object>('alwaysCancelled');
+/** Adds facts to a `confirm` or `cancel` function, and returns it. */
+export function markOperation<Operation extends object>(operation: Operation, value: OperationInternals): Operation {
+  return Object.defineProperty(operation, INTERNALS, { value });
+}
+
+/** Returns what {@link markOperation} has added to a function of a branch. */
+export function operationOf(branch: object, name: 'confirm' | 'cancel'): OperationInternals | undefined {
+  return (branch as Partial<Record<typeof name, { readonly [INTERNALS]?: OperationInternals }>>)[name]?.[INTERNALS];
+}

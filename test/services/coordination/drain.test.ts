@@ -12,8 +12,9 @@ import {
 } from '../../../src/entries/coordination.ts';
 import { openSchedule } from '../../../src/entries/jobs.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { createStore, engineOf } from '../../../src/services/coordination/create-store.ts';
+import { createStore } from '../../../src/services/coordination/create-store.ts';
 import { needsDrain } from '../../../src/services/coordination/drain.ts';
+import { internalsOf } from '../../../src/services/coordination/internals.ts';
 import { CountingClock } from '../../io/driver/counting-clock.ts';
 import { World } from '../shards/world.ts';
 
@@ -160,7 +161,7 @@ it.each<[string, (store: Store, other: Store) => Promise<[() => Promise<unknown>
   ],
 ])('a lock holder that waits %s when its store closes can finish', async (_, prepare) => {
   const { clock, store } = setup();
-  const [[wait, release]] = await Promise.all([prepare(store, createStore(engineOf(store)!)), clock.run(1)]);
+  const [[wait, release]] = await Promise.all([prepare(store, createStore(internalsOf(store).engine!)), clock.run(1)]);
   const inside = new Mutex(store, 'a').run(() => wait().then(() => 'finished'));
   await clock.run(1000);
   void store.close();
@@ -286,7 +287,7 @@ it('a store forgets a lock holder that has ended', async () => {
 
 it('a store forgets the finished watches of a leader that is still running', async () => {
   const { clock, store } = setup();
-  const list = vi.spyOn(engineOf(store)!, 'list');
+  const list = vi.spyOn(internalsOf(store).engine!, 'list');
   void new Election(store, 'a').run(async () => {
     for await (const _ of store.watch('finished/')) break;
     await consume(store.watch('open/')).catch(() => {});
@@ -360,7 +361,10 @@ describe('a leader', () => {
 
   it('that waits in `untilGone` when its store closes can finish', async () => {
     const { clock, store } = setup();
-    const [held] = await Promise.all([new Semaphore(createStore(engineOf(store)!), 'b', 1).acquire(), clock.run(1)]);
+    const [held] = await Promise.all([
+      new Semaphore(createStore(internalsOf(store).engine!), 'b', 1).acquire(),
+      clock.run(1),
+    ]);
     const finished = vi.fn();
     void new Election(store, 'a').run(() => store.untilGone(held.key).then(finished));
     await clock.run(1000);
@@ -372,7 +376,7 @@ describe('a leader', () => {
 
   it('that waits for a lock when its store closes can finish', async () => {
     const { clock, store } = setup();
-    const [held] = await Promise.all([new Mutex(createStore(engineOf(store)!), 'b').lock(), clock.run(1)]);
+    const [held] = await Promise.all([new Mutex(createStore(internalsOf(store).engine!), 'b').lock(), clock.run(1)]);
     const finished = vi.fn();
     void new Election(store, 'a').run(() => new Mutex(store, 'b').run(finished));
     await clock.run(1000);
@@ -423,7 +427,7 @@ describe('`requireHeld` throws the reason of the signal', () => {
     const store = memoryStore({ clock, onError() {} });
     const grant = await new Mutex(store, 'a').lock();
     if (wasRead) expect(grant.signal.aborted).toBe(false);
-    await engineOf(store)!.close();
+    await internalsOf(store).engine!.close();
     await clock.run(60_000);
     const thrown = await (async () => grant.requireHeld())().catch((error: unknown) => error);
     expect(thrown).toBe(grant.signal.reason);

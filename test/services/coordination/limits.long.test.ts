@@ -4,10 +4,9 @@ import { LocalLockQueue } from '../../../src/services/coordination/recipes/local
 import { MAX_WAITERS } from '../../../src/services/coordination/recipes/wait-queue.ts';
 import { PositionAllocator } from '../../../src/services/coordination/recipes/tasks/positions.ts';
 import { StateLog } from '../../replication/state/state-log.ts';
-import { Owners } from './owners.ts';
 
 it('`LocalLockQueue` rejects waiters beyond `MAX_WAITERS`', async () => {
-  const line = LocalLockQueue.of(new Owners().open(), 'job');
+  const line = LocalLockQueue.of(new Map(), 'job');
   const { signal } = new AbortController();
   const enter = () => line.enter(false, signal, () => new Promise(() => {}));
   for (let n = 0; n <= MAX_WAITERS; n++) void enter();

@@ -1,7 +1,7 @@
 /** Coordinators that share a transaction store over links that can fail, in virtual time. */
 import { QuorateError } from 'quorate/core';
 import { MemoryTransactionStore, openCoordinator, saga } from 'quorate/transaction';
-import { wakeChannelOf, wakeChannels } from '../../../src/services/transaction/store/wakes.ts';
+import { setWakeChannel, wakeChannelOf } from '../../../src/services/transaction/store/wakes.ts';
 import { Traffic } from '../traffic/harness.ts';
 
 /**
@@ -108,7 +108,7 @@ export class SagaFleet {
       },
     });
     const { clock, random } = this.#traffic;
-    wakeChannels.set(store, wakeChannelOf(this.#store));
+    setWakeChannel(store, wakeChannelOf(this.#store));
     return openCoordinator({
       store,
 

@@ -1,5 +1,4 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { pickOptions } from '../../../base/core/options.ts';
@@ -9,8 +8,9 @@ import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { CallSettings } from '../../../replication/state/caller.ts';
 import type { WithRouteSignal, WithPayloadLimit } from '../../../replication/state/client.ts';
 import type { Calls } from '../../../replication/state/define.ts';
-import { setRouteSignal, logOptionsOf, type StoreOptions } from '../background.ts';
+import { logOptionsOf, type StoreOptions } from '../background.ts';
 import { createStore, STORE_KEYS } from '../create-store.ts';
+import { internalsOf } from '../internals.ts';
 import type { CoordinationStore } from '../store.ts';
 import { retryCall, signalOf } from '../waits.ts';
 import type { ClientUrls } from './client-urls.ts';
@@ -63,19 +63,16 @@ export function createLeaseGranter(client: Pick<StoreAccess, 'with'>, random = s
   };
 }
 
-const accessByStore = /* @__PURE__ */ sharedWeakMap<CoordinationStore, StoreAccess>('accessByStore');
-
 /** Wraps a `StoreAccess` in a `CoordinationStore`. */
 export function createEmbeddedStore(access: StoreAccess, options: StoreOptions = {}): CoordinationStore {
   const store = createStore(new EmbeddedEngine(access), pickOptions(options, STORE_KEYS));
-  accessByStore.set(store, access);
-  setRouteSignal(store, access.retrySignal);
+  internalsOf(store).access = access;
   return store;
 }
 
 /** Returns the low-level API of an embedded store. @throws QuorateError with code `not-supported` */
 export function accessOf(store: CoordinationStore): StoreAccess {
-  const access = accessByStore.get(store);
+  const { access } = internalsOf(store);
   if (access !== undefined) return access;
   const remedy = 'pass what openStore, connectStore, openStoreReplica or openStoreClient returned';
   throw new QuorateError(

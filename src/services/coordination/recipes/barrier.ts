@@ -1,22 +1,16 @@
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { checkName } from '../checks.ts';
 import { SessionLostError } from '../errors.ts';
+import { internalsOf } from '../internals.ts';
 import type { CoordinationStore } from '../store.ts';
 import { retryCall, withLockOptions, type LockOptions } from '../waits.ts';
 import { runFiniteWait } from './holders.ts';
 import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.ts';
 
 const REVISION_PATTERN = /^\d{1,24}$/;
-
-/**
- * The keys of failed waits, which may still be in the store. The next wait deletes them first, so that this process is
- * not counted twice.
- */
-const abandonedKeys = /* @__PURE__ */ sharedWeakMap<CoordinationStore, Set<string>>('abandonedKeys');
 
 /**
  * Makes processes wait for each other. Once `parties` processes have arrived, all of them continue, and later arrivals
@@ -57,7 +51,7 @@ export class Barrier {
   async wait(options: LockOptions = {}): Promise<void> {
     const store = this.#store;
     const callInfo = { call: 'wait', what: `the barrier ${this.#queue.prefix}`, logging: this.#queue.logging };
-    const abandoned = abandonedKeys.getOrInsertComputed(store, () => new Set());
+    const abandoned = internalsOf(store).abandonedKeys;
     let ownKey: string | undefined;
     const join = async (signal: AbortSignal | undefined): Promise<void> => {
       for (const key of abandoned) {

@@ -6,7 +6,7 @@ import { DRAIN_MS } from '../../../base/waiting/work.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { createStoreReporter, WATCH_FAILED } from '../background.ts';
 import { checkName } from '../checks.ts';
-import { closingOf, holdersOf } from '../drain.ts';
+import { internalsOf } from '../internals.ts';
 import type { CoordinationStore, WatchOptions } from '../store.ts';
 import { retryWatch, signalOf, type LockOptions } from '../waits.ts';
 import { runSupervised, type Grant, type LockTicket } from './grant.ts';
@@ -78,7 +78,7 @@ export class Election {
   async run(work: (grant: Grant) => unknown, options: CallOptions = {}): Promise<void> {
     const { store, logging } = this.#queue;
     const callerSignal = signalOf('run', options, logging);
-    const { draining, closed } = closingOf(store);
+    const { draining, closed } = internalsOf(store);
     // A task or a lock's function may still start an election while the store drains.
     const ends = [callerSignal, draining.signal.aborted ? undefined : draining.signal, closed.signal];
     const wasStopped = await this.#terms.run(ends, async ({ stop, resigned }) => {
@@ -113,7 +113,7 @@ export class Election {
       if (stop.aborted || ticket.signal.aborted) return;
       await this.#terms.lead(ticket, stop, work);
       // Jobs that the leader has started may still write with its grant as their guard.
-      const { draining, drained } = closingOf(store);
+      const { draining, drained } = internalsOf(store);
       if (stop.aborted && stop.reason === draining.signal.reason)
         await withAnySignal([drained.signal, ...releases], (end) => sleepInBackground(store.clock, DRAIN_MS, end));
     };
@@ -172,7 +172,7 @@ export class Election {
 function untilLeaderIsGone(store: CoordinationStore, key: string, callerSignal?: AbortSignal): Promise<void> {
   const watch = new AbortController();
   const gone = withAnySignal([callerSignal, watch.signal], (signal) => store.untilGone(key, { signal }));
-  return gone.finally(holdersOf(store).registerWatch(watch));
+  return gone.finally(internalsOf(store).holders.registerWatch(watch));
 }
 
 /** Waits until there is a key with this prefix. */

@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { isInstance, sharedSymbol, sharedWeakMap } from '../../../base/core/copies.ts';
+import { isInstance, sharedSymbol } from '../../../base/core/copies.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
 import type { Report } from '../../../base/core/report.ts';
@@ -15,13 +15,12 @@ import {
   holdProcessUntil,
 } from '../../../base/waiting/index.ts';
 import { throttleReports } from '../../../io/client/errors.ts';
-import { holdersOf } from '../drain.ts';
 import { SessionLostError } from '../errors.ts';
-import type { Session } from '../session.ts';
+import { internalsOf } from '../internals.ts';
 import type { CoordinationStore, Guard } from '../store.ts';
 import { retryCall } from '../waits.ts';
 import type { Fenced } from './fence.ts';
-import { heldKeysOf, type HeldKey } from './shared-session.ts';
+import type { HeldKey, SharedSession } from './shared-session.ts';
 
 /**
  * A held lock or leadership, valid until it is released or lost. `JSON.stringify` writes the fields that a `Fence`
@@ -74,7 +73,7 @@ export function tokenIssuerOf({
 export interface TicketOwner {
   readonly store: CoordinationStore;
   /** The session that the ticket's key is attached to. */
-  readonly session: Session;
+  readonly session: SharedSession;
   /** Receives an error if the ticket is lost, or if its release keeps failing. */
   readonly report: Report;
 }
@@ -110,7 +109,7 @@ export class LockTicket implements Grant {
     this.token = token;
     this.#owner = { store, session, report, key, onDeleted: () => this.#onDeleted() };
     this.#cluster = store.cluster;
-    heldKeysOf(session)?.add(this.#owner);
+    session.heldKeys.add(this.#owner);
   }
 
   get engine(): string {
@@ -122,7 +121,7 @@ export class LockTicket implements Grant {
   }
 
   get validUntil(): number {
-    return Math.min(this.#owner.session.validUntil, this.#release?.at ?? Infinity, this.#deletedAt);
+    return Math.min(this.#owner.session.inStore.validUntil, this.#release?.at ?? Infinity, this.#deletedAt);
   }
 
   get signal(): AbortSignal {
@@ -138,7 +137,7 @@ export class LockTicket implements Grant {
     if (this.#release !== null) throw new ClosedError(`the lock ${this.key}`);
     try {
       // The later end of a session says nothing about a key that was deleted.
-      if (this.#deletedAt === Infinity) this.#owner.session.requireValid();
+      if (this.#deletedAt === Infinity) this.#owner.session.inStore.requireValid();
     } catch (error) {
       this.#lose(error);
       throw asReasonOf(this.signal, error);
@@ -181,7 +180,7 @@ export class LockTicket implements Grant {
   release(): Promise<void> {
     const { store, session } = this.#owner;
     try {
-      session.requireValid();
+      session.inStore.requireValid();
     } catch {
       // `requireValid` is called only for its side effect: it reports an expired session, even if the work under the
       // lock blocked the event loop so that the expiry timer never fired.
@@ -191,7 +190,7 @@ export class LockTicket implements Grant {
     // Detach from the session only if it is still alive. A lost session first aborts its signal and then reports the
     // error to its held keys, so detaching in between could suppress this ticket's abort and error report.
     if (!wasLost) {
-      heldKeysOf(session)?.delete(this.#owner);
+      session.heldKeys.delete(this.#owner);
       this.#unlink?.();
     }
     this.#release = { at: store.clock.now(), wasLost, done: deleteTicket(this.#owner, this.key, this.token) };
@@ -205,9 +204,6 @@ export class LockTicket implements Grant {
 
 /** The delay after a deletion that the store has denied, in milliseconds. */
 const DENIED_RETRY_MS = 1000;
-
-/** The end of each session's queue of denied deletions. */
-const deniedDeletions = /* @__PURE__ */ sharedWeakMap<Session, Promise<unknown>>('deniedDeletions');
 
 /**
  * Deletes a ticket's key. Retries for as long as the session lives, since a leftover key would block other processes.
@@ -241,11 +237,8 @@ export async function deleteTicket(
     }
   };
   const attemptInTurn = (): Promise<void> => {
-    const turn = Promise.resolve(deniedDeletions.get(session)).then(attempt);
-    deniedDeletions.set(
-      session,
-      turn.catch(() => sleepInBackground(store.clock, DENIED_RETRY_MS, signal)),
-    );
+    const turn = session.deniedDeletions.then(attempt);
+    session.deniedDeletions = turn.catch(() => sleepInBackground(store.clock, DENIED_RETRY_MS, signal));
     return turn;
   };
   const deletion = retryCall(
@@ -268,7 +261,7 @@ export function unlessClosing<Releasable extends Pick<Grant, 'release'>>(
   store: CoordinationStore,
   grant: Releasable,
 ): Releasable {
-  if (!holdersOf(store).refusesCaller) return grant;
+  if (!internalsOf(store).holders.refusesCaller) return grant;
   void grant.release();
   throw new ClosedError('the store');
 }
@@ -282,7 +275,7 @@ export function runSupervised<Result>(
 ): Promise<Result> {
   if (!isInstance(grant, LockTicket)) return runWithGrant(store.clock, grant, action);
   return runWithGrant(store.clock, grant, () =>
-    holdersOf(store).run(grant, () => checkHandler('action', action)(grant), isLeader),
+    internalsOf(store).holders.run(grant, () => checkHandler('action', action)(grant), isLeader),
   );
 }
 

@@ -29,29 +29,20 @@ interface Holder {
 
 /** A running callback of the user. Without a `holder`, it is the handler of a task or a schedule. */
 interface Callback {
-  readonly holder?: Holder;
+  readonly holder: Holder | undefined;
+  /** The tracker of the callback's store, or `undefined` once the callback has ended. */
+  runsIn: LockHolders | undefined;
 }
 
 /** The callbacks that enclose the current async context. */
 const enclosingCallbacks = /* @__PURE__ */ createAsyncStorage<readonly Callback[]>();
-/** The running callbacks of all stores. */
-const running = /* @__PURE__ */ new Map<Callback, LockHolders>();
-/** Whether the synchronous start of a finite wait is running. */
-let isStartingFiniteWait = false;
 
 /**
  * Runs a wait that has an end of its own, such as that for a permit or at a barrier. A closing store does not end its
  * watch early, so that the enclosing function can finish its work.
- *
- * @param wait - must open its watch before its first `await`
  */
 export function runFiniteWait<Result>(wait: () => Result): Result {
-  isStartingFiniteWait = true;
-  try {
-    return enclosingCallbacks?.getStore() === undefined ? wait() : enclosingCallbacks.run([], wait);
-  } finally {
-    isStartingFiniteWait = false;
-  }
+  return enclosingCallbacks?.getStore() === undefined ? wait() : enclosingCallbacks.run([], wait);
 }
 
 /**
@@ -90,7 +81,7 @@ export class LockHolders {
     const holder = { lock, ended: Promise.withResolvers<void>(), isExempt: false, watches };
     this.#holders.add(holder);
     try {
-      return await this.#track({ holder }, action);
+      return await this.#track(holder, action);
     } finally {
       this.#holders.delete(holder);
       holder.ended.resolve();
@@ -99,22 +90,22 @@ export class LockHolders {
 
   /** Runs the handler of a task or a schedule; see {@link unblockHandler}. */
   runHandler<Result>(handler: () => Result | Promise<Result>): Promise<Result> {
-    return this.#track({}, handler);
+    return this.#track(undefined, handler);
   }
 
-  async #track<Result>(callback: Callback, action: () => Result | Promise<Result>): Promise<Result> {
-    const callbacks = [...(enclosingCallbacks?.getStore()?.filter((outer) => running.has(outer)) ?? []), callback];
-    running.set(callback, this);
+  async #track<Result>(holder: Holder | undefined, action: () => Result | Promise<Result>): Promise<Result> {
+    const callback: Callback = { holder, runsIn: this };
+    const callbacks = [...(enclosingCallbacks?.getStore()?.filter(({ runsIn }) => runsIn) ?? []), callback];
     try {
       return await (enclosingCallbacks === undefined ? action() : enclosingCallbacks.run(callbacks, action));
     } finally {
-      running.delete(callback);
+      callback.runsIn = undefined;
     }
   }
 
   /** Lets `drain` end a watch on which a calling leader may be waiting, until it is unregistered. */
   registerWatch(watch: AbortController): Cancel {
-    const holders = isStartingFiniteWait ? [] : this.#callingHolders();
+    const holders = this.#callingHolders();
     for (const { watches } of holders) watches?.add(watch);
     return () => holders.forEach(({ watches }) => watches?.delete(watch));
   }
@@ -138,7 +129,7 @@ export class LockHolders {
     const handlers = this.#callers().filter(({ holder }) => holder === undefined);
     if (handlers.length === 0) return closing;
     return waitAtMost({ clock, timeoutMs: GRACE_MS }, closing).then(() =>
-      handlers.some((handler) => running.has(handler)) ? undefined : closing,
+      handlers.some(({ runsIn }) => runsIn) ? undefined : closing,
     );
   }
 
@@ -169,7 +160,7 @@ export class LockHolders {
 
   /** Returns the running callbacks of this store that enclose the calling code. */
   #callers(): readonly Callback[] {
-    return enclosingCallbacks?.getStore()?.filter((callback) => running.get(callback) === this) ?? [];
+    return enclosingCallbacks?.getStore()?.filter(({ runsIn }) => runsIn === this) ?? [];
   }
 
   #callingHolders(): readonly Holder[] {

@@ -9,9 +9,9 @@ import { unlessAborted, holdProcessUntil } from '../../../base/waiting/index.ts'
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.ts';
-import { logOf } from '../background.ts';
 import { checkName } from '../checks.ts';
 import type { Entry } from '../entry.ts';
+import { internalsOf } from '../internals.ts';
 import type { CoordinationStore } from '../store.ts';
 import { signalOf } from '../waits.ts';
 
@@ -111,7 +111,7 @@ export class IdBlocks {
     this.#size = checkNumber('size', size, { min: 1, max: 1_000_000_000 });
     this.#first = checkNumber('first', first, { min: 0 });
     this.#hasFirstOption = options.first !== undefined;
-    this.#logging = { log: options.log ?? logOf(store) };
+    this.#logging = { log: options.log ?? internalsOf(store).log };
     this.#mayLoseWrites = store.caps.fencing === 'none' && !unsafe;
     if (!this.#mayLoseWrites) return;
     if (this.#hasFirstOption) throw this.#unsafeError(`count from first (${first})`, 'leave out first, ');

@@ -1,5 +1,4 @@
 import type { Cancel } from '../../../base/core/clock.ts';
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { forwardLastError, onAbort, recordLastError } from '../../../base/waiting/index.ts';
 import { WaitQueue, type Waiter as Call } from './wait-queue.ts';
 
@@ -29,9 +28,6 @@ interface Waiter extends Call {
   readonly wait: (signal: AbortSignal) => Promise<unknown>;
 }
 
-/** The local queues, by store and then by lock prefix. A queue is removed once it has no calls. */
-const queuesByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, LocalLockQueue>>('localLockQueues');
-
 /**
  * Queues the calls of one process that wait for the same lock. Only the first has a key in the store, so that
  * connections, keys and requests do not grow with the number of calls. The next call creates its key once the first has
@@ -54,12 +50,8 @@ export class LocalLockQueue {
   }
 
   /** Returns the queue for a lock, creating it if needed. The caller must enter it immediately. */
-  static of(store: object, prefix: string): LocalLockQueue {
-    let byPrefix = queuesByStore.get(store);
-    if (byPrefix === undefined) queuesByStore.set(store, (byPrefix = new Map<string, LocalLockQueue>()));
-    let queue = byPrefix.get(prefix);
-    if (queue === undefined) byPrefix.set(prefix, (queue = new LocalLockQueue(prefix, byPrefix)));
-    return queue;
+  static of(byPrefix: Map<string, LocalLockQueue>, prefix: string): LocalLockQueue {
+    return byPrefix.getOrInsertComputed(prefix, () => new LocalLockQueue(prefix, byPrefix));
   }
 
   /**

@@ -1,13 +1,14 @@
-import { isInstance } from '../../../base/core/copies.ts';
+import { isInstance, INTERNALS } from '../../../base/core/copies.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { asRefusal } from '../../../base/core/interruption.ts';
 import { checkList } from '../../../base/core/options.ts';
 import { linkAbort, withAnySignal } from '../../../base/waiting/index.ts';
 import { logOptionsOf } from '../background.ts';
+import { internalsOf } from '../internals.ts';
 import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.ts';
 import { LockTicket, unlessClosing, type Grant } from './grant.ts';
 import { LocalLockQueue } from './local-queue.ts';
-import { lockInternals, type QueueLock } from './queue-lock.ts';
+import type { QueueLock } from './queue-lock.ts';
 import { tryInRound } from './try-rounds.ts';
 
 /** Several locks that are held together. */
@@ -82,14 +83,14 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
   const wait = (callerSignal: AbortSignal | undefined): Promise<HeldLocks> =>
     queueLocally(requested, callerSignal, (sharedSignal) =>
       retryWhenLost(store, sharedSignal, () =>
-        takeAll<never>(sharedSignal, (lock, signal) => lockInternals.get(lock)?.wait(signal) ?? lock.lock({ signal })),
+        takeAll<never>(sharedSignal, (lock, signal) => lock[INTERNALS].wait(signal)),
       ),
     );
   const tryTakeAll = (callerSignal: AbortSignal | undefined): Promise<HeldLocks | null> =>
     tryInRound(store, kindOf(ordered), {
       signal: callerSignal,
       countFree: (signal) => countFree(ordered, signal),
-      take: (onRefused) => takeAll<null>(callerSignal, (lock, signal) => internalsOf(lock).tryTake(signal, onRefused)),
+      take: (onRefused) => takeAll<null>(callerSignal, (lock, signal) => lock[INTERNALS].tryTake(signal, onRefused)),
     });
   const callInfo = { call: 'lockAll', what: description, logging: logOptionsOf(store) };
   return withLockOptions(store, callInfo, options, wait, tryTakeAll).then((heldLocks) =>
@@ -97,11 +98,9 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
   );
 }
 
-const internalsOf = (lock: QueueLock) => lockInternals.get(lock)!;
-
 /** Returns a string that is equal for calls whose grants are interchangeable. */
 function kindOf(locks: readonly QueueLock[]): string {
-  return locks.map((lock) => internalsOf(lock).queue.kindOf(internalsOf(lock).kind)).join(' ');
+  return locks.map((lock) => lock[INTERNALS].queue.kindOf(lock[INTERNALS].kind)).join(' ');
 }
 
 /**
@@ -109,7 +108,7 @@ function kindOf(locks: readonly QueueLock[]): string {
  * other callers, only to find that a later lock is busy.
  */
 async function countFree(locks: readonly QueueLock[], signal: AbortSignal): Promise<number> {
-  return Math.min(...(await Promise.all(locks.map((lock) => internalsOf(lock).countFree(signal)))));
+  return Math.min(...(await Promise.all(locks.map((lock) => lock[INTERNALS].countFree(signal)))));
 }
 
 /**
@@ -122,10 +121,15 @@ async function queueLocally(
   wait: (signal: AbortSignal | undefined) => Promise<HeldLocks>,
 ): Promise<HeldLocks> {
   if (signal === undefined) return wait(signal);
-  const internals = locks.map(internalsOf);
+  const internals = locks.map((lock) => lock[INTERNALS]);
   const name = kindOf(locks);
   const isShared = internals.every(({ kind }) => kind.isShared === true);
-  const heldLocks = await LocalLockQueue.of(locks[0]!.store, name).enter(isShared, signal, wait, name);
+  const heldLocks = await LocalLockQueue.of(internalsOf(locks[0]!.store).lockQueues, name).enter(
+    isShared,
+    signal,
+    wait,
+    name,
+  );
   for (const [index, grant] of heldLocks.grants.entries()) {
     if (isInstance(grant, LockTicket)) grant.setReporter(internals[index]!.queue.report);
   }
@@ -134,8 +138,7 @@ async function queueLocally(
 
 function checkLocks(locks: readonly QueueLock[]): readonly QueueLock[] {
   const [first] = locks;
-  if (first === undefined || !locks.every((lock) => lockInternals.has(lock)))
-    throw new InvalidOptionError('locks', locks, 'a list of at least one lock, such as a Mutex');
+  if (first === undefined) throw new InvalidOptionError('locks', locks, 'a list of at least one lock, such as a Mutex');
   for (const [index, { store, prefix }] of locks.entries()) {
     if (store !== first.store) throw new InvalidOptionError('locks', locks, 'locks of the same store');
     const isDuplicate = locks.findIndex((lock) => lock.prefix === prefix) !== index;

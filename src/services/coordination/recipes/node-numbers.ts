@@ -9,13 +9,12 @@ import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { logOptionsOf, createStoreReporter, reportUnlessOutage } from '../background.ts';
 import { checkName, requireFencing } from '../checks.ts';
 import type { Entry } from '../entry.ts';
-import type { Session } from '../session.ts';
 import type { CoordinationStore } from '../store.ts';
 import { retryCall, retryWhenLost, signalOf } from '../waits.ts';
 import { deleteTicket, LOCK_FAILED, LockTicket, type Grant } from './grant.ts';
 import { takeTicket, type QueueTicket } from './queue-ticket.ts';
 import type { OwnerOptions } from './queue.ts';
-import { sharedSession, uniqueName, useSession } from './shared-session.ts';
+import { sharedSession, type SharedSession } from './shared-session.ts';
 
 /** Options of {@link NodeNumbers}. A number is held like a lock. */
 export interface NodeNumbersOptions extends OwnerOptions {
@@ -86,7 +85,7 @@ export class NodeNumbers {
     const callerSignal = signalOf('take', options, this.#logging);
     const taking = retryWhenLost(this.#store, callerSignal, async () => {
       const session = await sharedSession(this.#store, this.#ttlMs, callerSignal);
-      return useSession(session, callerSignal, (signal) => this.#acquireNumber(session, signal));
+      return session.use(callerSignal, (signal) => this.#acquireNumber(session, signal));
     });
     return holdProcessUntil(this.#store.clock, taking).catch((error: unknown) => {
       throw error === callerSignal?.reason ? error : asRefusal(error); // a number ends with its session
@@ -97,11 +96,11 @@ export class NodeNumbers {
    * Claims a free number. Under contention, each process adds a ticket (a queue entry) to the store, and the nth in the
    * queue tries the nth free number. That avoids collisions without making any process wait for another.
    */
-  async #acquireNumber(session: Session, signal: AbortSignal): Promise<NodeNumber> {
+  async #acquireNumber(session: SharedSession, signal: AbortSignal): Promise<NodeNumber> {
     const [store, prefix] = [this.#store, this.#prefix];
     const owner = { store, session, report: this.#report };
     // A unique value, so that this call can recognize its own key if the response to the write is lost.
-    const attemptId = uniqueName(session);
+    const attemptId = session.uniqueName();
     const value = `${this.#owner} ${attemptId}`.trimStart();
     const kind = { isShared: true, abortsOnRelease: false, waits: true, localQueue: undefined };
     const ticketOptions = { ...owner, ...kind, prefix, name: `${WAITER_PREFIX}${attemptId}.`, owner: value };
@@ -146,13 +145,13 @@ export class NodeNumbers {
   }
 
   /** Resolves with the revision of the new key, or with null when another process has it. */
-  async #create(key: string, value: string, session: Session, signal: AbortSignal): Promise<bigint | null> {
+  async #create(key: string, value: string, session: SharedSession, signal: AbortSignal): Promise<bigint | null> {
     const store = this.#store;
     try {
       const attempt = async (write: TrackWrite): Promise<bigint | null> => {
         const revision = await nullOnError(
           'conflict',
-          write(store.put(key, value, { ifRevision: 0n, session, signal })),
+          write(store.put(key, value, { ifRevision: 0n, session: session.inStore, signal })),
         );
         if (revision !== null) return revision;
         const entry = await store.get(key, { signal }); // perhaps an earlier attempt, whose answer was lost
@@ -166,7 +165,7 @@ export class NodeNumbers {
   }
 
   /** Deletes the key if an unanswered attempt created it. */
-  async #cleanUpAttempt(key: string, value: string, session: Session): Promise<void> {
+  async #cleanUpAttempt(key: string, value: string, session: SharedSession): Promise<void> {
     const owner = { store: this.#store, session, report: this.#report };
     const entry = await owner.store.get(key).catch(reportUnlessOutage(owner.report));
     if (entry?.text === value) await deleteTicket(owner, key, entry.revision);

@@ -1,13 +1,11 @@
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { forwardLastError, onAbort } from '../../../base/waiting/index.ts';
+import { internalsOf } from '../internals.ts';
+import type { CoordinationStore } from '../store.ts';
 import type { QueueTicket } from './queue-ticket.ts';
 import { WaitQueue, type Waiter } from './wait-queue.ts';
 
 /** Takes permits for some of the waiters, and passes each to `grant`. */
 type TakeBatch = (waiters: PermitWaiters) => Promise<void>;
-
-/** The waiters, by store and then by kind of permit. An entry is removed with its last waiter. */
-const waitersByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, PermitWaiters>>('permitWaiters');
 
 /**
  * The calls of one process that wait for permits of the same semaphore. The process takes permits on behalf of all
@@ -33,12 +31,12 @@ export class PermitWaiters {
    * @throws OverloadedError; the reason of the signal; the error of `takeBatch`
    */
   static wait(
-    store: object,
+    store: CoordinationStore,
     kind: string,
     signal: AbortSignal | undefined,
     takeBatch: TakeBatch,
   ): Promise<QueueTicket> {
-    const byKind = waitersByStore.getOrInsertComputed(store, () => new Map());
+    const byKind = internalsOf(store).permitWaiters;
     const waiters = byKind.get(kind) ?? new PermitWaiters(kind, byKind);
     return new Promise((resolve, reject) => {
       waiters.#waiters.add({ signal, resolve, reject });

@@ -3,7 +3,7 @@
  * store, and waits until no conflicting ticket is ahead of it. A call's own ticket is the `place` of its
  * `QueuePosition`.
  */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { warnerOf } from '../../../base/core/report.ts';
 import { after } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -13,7 +13,6 @@ import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits
 import { runSupervised, unlessClosing, type Grant } from './grant.ts';
 import { readTicketRevision, type QueueTicket } from './queue-ticket.ts';
 import type { TicketKind, Queue, QueuePosition } from './queue.ts';
-import { heldKeysOf } from './shared-session.ts';
 import { tryInRound } from './try-rounds.ts';
 
 /** The key prefix of the readers' tickets (queue entries) in a `ReadWriteLock`. */
@@ -40,9 +39,6 @@ export interface LockInternals {
   readonly tryTake: (signal: AbortSignal, onRefused: () => void) => Promise<Grant | null>;
 }
 
-/** The internals of each lock. */
-export const lockInternals = /* @__PURE__ */ sharedWeakMap<QueueLock, LockInternals>('lockInternals');
-
 /**
  * A lock with a queue of waiters. A waiter holds the lock when no conflicting waiter is ahead of it. Each waiter
  * watches a single key, so a release wakes one process. Up to 100,000 calls of one process can wait; processes take
@@ -51,6 +47,8 @@ export const lockInternals = /* @__PURE__ */ sharedWeakMap<QueueLock, LockIntern
  * @hideconstructor
  */
 export class QueueLock {
+  /** @internal */
+  declare readonly [INTERNALS]: LockInternals;
   readonly #queue: Queue;
   readonly #kind: TicketKind;
   readonly #conflictPrefix: string;
@@ -59,13 +57,14 @@ export class QueueLock {
     this.#queue = queue;
     this.#kind = kind;
     this.#conflictPrefix = queue.prefix + rivals;
-    lockInternals.set(this, {
+    const internals: LockInternals = {
       queue,
       kind,
       countFree: (signal) => this.#countFree(signal),
       wait: (signal) => this.#wait(signal),
       tryTake: (signal, onRefused) => this.#tryTake(signal, onRefused),
-    });
+    };
+    Object.defineProperty(this, INTERNALS, { value: internals });
   }
 
   /** The key prefix of the lock's holders and waiters. */
@@ -165,7 +164,7 @@ export class QueueLock {
    * Tests rarely catch nested read locks, because they deadlock only if a writer queues between the two.
    */
   async #warnOfOwnReader({ session, place: ticket, signal }: QueuePosition): Promise<void> {
-    const keys = Array.from(heldKeysOf(session) ?? [], ({ key }) => key);
+    const keys = Array.from(session.heldKeys, ({ key }) => key);
     const readers = keys.filter((key) => key !== ticket.key && key.startsWith(this.prefix + READERS));
     if (readers.length === 0) return;
     const holder = await this.#queue.first(signal).catch(() => null); // the session reports outages

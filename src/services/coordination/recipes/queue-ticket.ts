@@ -6,9 +6,10 @@ import { isTemporary, meaningOf } from '../../../base/core/error-meaning.ts';
 import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
 import { asInterruption, asRefusal } from '../../../base/core/interruption.ts';
 import { backOffMs, linkAbort, sleepInBackground } from '../../../base/waiting/index.ts';
-import { randomOf, reportUnlessOutage } from '../background.ts';
+import { reportUnlessOutage } from '../background.ts';
 import type { Entry } from '../entry.ts';
 import { SessionLostError } from '../errors.ts';
+import { internalsOf } from '../internals.ts';
 import type { CoordinationStore, Enqueued, Guard } from '../store.ts';
 import { retryCall } from '../waits.ts';
 import { deleteTicket, LockTicket, type TicketOwner } from './grant.ts';
@@ -88,7 +89,7 @@ export async function takeTicket(
   };
   const attempt = async (): Promise<Enqueued> => {
     try {
-      return await store.enqueue(prefix, name, owner, { session, signal });
+      return await store.enqueue(prefix, name, owner, { session: session.inStore, signal });
     } catch (error) {
       if (!mayExist || !isQuorateError(error, 'conflict')) {
         mayBeInFlight ||= signal.aborted || !isAnswer(error);
@@ -143,7 +144,7 @@ const CLEANUP_BACKOFF = { backoffMs: 250, maxBackoffMs: Infinity, times: 9 };
 /** Keeps deleting a key that a delayed request may still create, so that it cannot block other waiters. */
 async function deleteLater({ store, session, report }: TicketOwner, key: string): Promise<void> {
   for (let round = 1; round <= CLEANUP_BACKOFF.times && !session.signal.aborted; round++) {
-    await sleepInBackground(store.clock, backOffMs(CLEANUP_BACKOFF, round, randomOf(store)), session.signal);
+    await sleepInBackground(store.clock, backOffMs(CLEANUP_BACKOFF, round, internalsOf(store).random), session.signal);
     await store.delete(key).catch(reportUnlessOutage(report));
   }
 }

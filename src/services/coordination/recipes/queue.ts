@@ -6,13 +6,13 @@ import { holdProcess, observeOrigin } from '../../../base/waiting/index.ts';
 import { logOptionsOf, createStoreReporter } from '../background.ts';
 import { requireFencing } from '../checks.ts';
 import type { Entry } from '../entry.ts';
-import type { Session } from '../session.ts';
+import { internalsOf } from '../internals.ts';
 import type { CoordinationStore, Guard } from '../store.ts';
 import { retryWhenLost } from '../waits.ts';
 import { LOCK_FAILED } from './grant.ts';
 import { LocalLockQueue } from './local-queue.ts';
 import { takeTicket, type QueueTicket } from './queue-ticket.ts';
-import { awaitSession, sharedSession, uniqueName, useSession } from './shared-session.ts';
+import { awaitSession, sharedSession, type SharedSession } from './shared-session.ts';
 
 /**
  * Options of locks, elections and other primitives with a queue of waiters. `onError` or `log` receives the loss of a
@@ -57,7 +57,7 @@ export interface QueuePosition {
   /** The ticket: this call's entry in the queue. */
   readonly place: QueueTicket;
   /** The session that owns the ticket. */
-  readonly session: Session;
+  readonly session: SharedSession;
   /** The entry directly ahead of the ticket, or `null` if there is none. */
   readonly previous: Entry | null;
   /** Aborts when the wait is cancelled or the ticket is lost. */
@@ -121,10 +121,10 @@ export class Queue {
   ): Promise<Result> {
     return this.inSession(options.waits ?? false, callerSignal, (signal, session) => {
       if (options.queuesLocally !== true) return this.#runWithTicket(action, { session, signal }, options);
-      const localQueue = LocalLockQueue.of(this.store, this.prefix);
+      const localQueue = LocalLockQueue.of(internalsOf(this.store).lockQueues, this.prefix);
       const run = (signal: AbortSignal): Promise<Result> =>
         this.#runWithTicket(action, { session, signal, localQueue }, options);
-      const kind = callerSignal === undefined ? undefined : `${session.id} ${this.kindOf(options)}`;
+      const kind = callerSignal === undefined ? undefined : `${session.inStore.id} ${this.kindOf(options)}`;
       return localQueue.enter(options.isShared ?? false, signal, run, kind);
     });
   }
@@ -153,12 +153,12 @@ export class Queue {
   async inSession<Result>(
     waits: boolean,
     callerSignal: AbortSignal | undefined,
-    action: (signal: AbortSignal, session: Session) => Promise<Result>,
+    action: (signal: AbortSignal, session: SharedSession) => Promise<Result>,
   ): Promise<Result> {
     const release = holdProcess(this.store.clock);
     try {
       const session = await this.#openSession(waits, callerSignal);
-      return await useSession(session, callerSignal, (signal) => action(signal, session));
+      return await session.use(callerSignal, (signal) => action(signal, session));
     } catch (error) {
       // The ticket of an interrupted attempt is deleted, or ends with its session.
       throw error === callerSignal?.reason ? error : asRefusal(error);
@@ -178,13 +178,13 @@ export class Queue {
       session,
       signal,
       localQueue,
-    }: { readonly session: Session; readonly signal: AbortSignal; readonly localQueue?: LocalLockQueue },
+    }: { readonly session: SharedSession; readonly signal: AbortSignal; readonly localQueue?: LocalLockQueue },
     { group = '', isShared = false, abortsOnRelease = false, waits = false, onKey }: JoinOptions,
   ): Promise<Result> {
     const { store, prefix, report } = this;
     signal.throwIfAborted();
     // The trailing dot keeps any name from being a prefix of another, so a watch on one ticket sees no others.
-    const name = `${group}${uniqueName(session)}.`;
+    const name = `${group}${session.uniqueName()}.`;
     onKey?.(prefix + name);
     const owner = this.#owner;
     const options = { store, report, prefix, name, owner, isShared, abortsOnRelease, session, waits, localQueue };
@@ -197,7 +197,7 @@ export class Queue {
     }
   }
 
-  async #openSession(waits: boolean, signal: AbortSignal | undefined): Promise<Session> {
+  async #openSession(waits: boolean, signal: AbortSignal | undefined): Promise<SharedSession> {
     try {
       return await (waits ? awaitSession : sharedSession)(this.store, this.#ttlMs, signal);
     } catch (error) {

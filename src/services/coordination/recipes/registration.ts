@@ -15,7 +15,7 @@ import {
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { reportUnlessOutage } from '../background.ts';
 import { checkValue } from '../checks.ts';
-import { closingOf } from '../drain.ts';
+import { internalsOf } from '../internals.ts';
 import type { Session } from '../session.ts';
 import type { CoordinationStore } from '../store.ts';
 import { backgroundRetryOptions, retryWatch, retryWhenLost } from '../waits.ts';
@@ -144,7 +144,7 @@ export class Registration implements AsyncDisposable {
   /** Rewrites the instance whenever it changes or the session is lost. */
   async #syncLoop(): Promise<void> {
     const { signal } = this.#shutdown;
-    const unlink = linkAbort(this.#shutdown, [closingOf(this.#store).closed.signal]);
+    const unlink = linkAbort(this.#shutdown, [internalsOf(this.#store).closed.signal]);
     const write = async (): Promise<void> => {
       await this.#waitForState({ isWritten: false }, signal);
       await this.#write();

@@ -1,3 +1,4 @@
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { checkName } from '../checks.ts';
@@ -7,7 +8,7 @@ import { retryCall, retryWhenLost, signalOf, withLockOptions, type LockOptions }
 import { runFiniteWait } from './holders.ts';
 import { runSupervised, unlessClosing, type Grant } from './grant.ts';
 import { PermitWaiters } from './permit-waiters.ts';
-import { lockInternals, QueueLock } from './queue-lock.ts';
+import { QueueLock } from './queue-lock.ts';
 import type { QueueTicket } from './queue-ticket.ts';
 import { checkOwnerOptions, Queue, type OwnerOptions, type QueuePosition } from './queue.ts';
 import { tryInRound } from './try-rounds.ts';
@@ -124,7 +125,7 @@ export class Semaphore {
     const spare = free - reserved.entries.length;
     // Many processes may see the same spare permits. The losers must queue, or each release would wake them all.
     if (spare > 0 && (await this.#takeBatch(waiters, { limit: spare, waits: false }, signal))) return;
-    const turnstileGrant = await lockInternals.get(this.#turnstile)!.wait(signal);
+    const turnstileGrant = await this.#turnstile[INTERNALS].wait(signal);
     try {
       await this.#takeBatch(waiters, { limit: this.#maxPermits, waits: true }, signal);
     } finally {

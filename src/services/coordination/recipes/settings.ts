@@ -9,9 +9,10 @@ import { warnerOf, type LogOptions, type Report, type ReportOptions } from '../.
 import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { logOf, createStoreReporter, WATCH_FAILED } from '../background.ts';
+import { createStoreReporter, WATCH_FAILED } from '../background.ts';
 import { checkName } from '../checks.ts';
 import type { Entry } from '../entry.ts';
+import { internalsOf } from '../internals.ts';
 import type { CoordinationStore, WatchEvent } from '../store.ts';
 import { signalOf } from '../waits.ts';
 import { copyAsStored, parseObject } from './json.ts';
@@ -119,7 +120,7 @@ export class Settings<Value> {
     const { historyLimit = 20, cacheAfterMs = 2000, cache } = options;
     checkOptionKeys('Settings', options, 'initial check historyLimit cache cacheAfterMs onError log');
     this.#store = store;
-    this.#owner = { what: `the settings ${name}`, log: options.log ?? logOf(store) };
+    this.#owner = { what: `the settings ${name}`, log: options.log ?? internalsOf(store).log };
     this.#prefix = `settings/${checkName(name)}/`;
     this.#key = `${this.#prefix}current`;
     this.#initial = copyData(options.initial);

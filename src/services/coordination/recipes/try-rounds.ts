@@ -3,8 +3,8 @@
  * more holders the lock admits, and lets only that many calls write a ticket (a key in the lock's queue). The other
  * calls resolve with `null`, so they neither fill the queue nor overload the store.
  */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { waitAtMost } from '../../../base/waiting/index.ts';
+import { internalsOf } from '../internals.ts';
 import type { CoordinationStore } from '../store.ts';
 import { WaitQueue, type Waiter } from './wait-queue.ts';
 
@@ -25,7 +25,7 @@ export interface Attempt<Result> {
 
 type Call = Attempt<unknown> & Waiter;
 
-class Round {
+export class Round {
   /** The calls that are not settled, and have not started to write a ticket. A round is short, so it needs no limit. */
   readonly calls: WaitQueue<Call> = new WaitQueue<Call>(
     'a round',
@@ -35,9 +35,6 @@ class Round {
   /** Cancels the read when all calls have left. */
   reading?: AbortController;
 }
-
-/** The round that new calls join, by store and then by kind. */
-const roundsByStore = /* @__PURE__ */ sharedWeakMap<object, Map<string, Round>>('tryRounds');
 
 /**
  * Runs an attempt in the next round, so that its answer never comes from a read that began before the call.
@@ -50,7 +47,7 @@ export function tryInRound<Result>(
   attempt: Attempt<Result>,
 ): Promise<Result | null> {
   return new Promise<Result | null>((resolve, reject) => {
-    const byKind = roundsByStore.getOrInsertComputed(store, () => new Map());
+    const byKind = internalsOf(store).rounds;
     const round = byKind.get(kind) ?? new Round();
     round.calls.add({ ...attempt, resolve, reject });
     if (byKind.has(kind)) return;

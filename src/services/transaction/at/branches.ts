@@ -12,7 +12,7 @@ import { statement } from '../../../io/sql/statement.ts';
 import { statementsOf } from '../../../io/sql/statements.ts';
 import { prepareTables } from '../../../io/sql/format.ts';
 import { SqlTable } from '../../../io/sql/table.ts';
-import { branchKinds, firstCalls, reusedIdError, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
+import { asBuiltIn, callOf, reusedIdError, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
 import { BranchFence } from '../fence.ts';
 import { lockTimeoutError, nameOf, type BranchNames } from '../finish.ts';
 import type { SetupAndTeardown, Dialect } from './dialect.ts';
@@ -156,8 +156,7 @@ export class AtBranches {
       confirm: (context) => this.#database.transaction((query) => releaseChanges(this.#dialect, query, context)),
       cancel: (context) => this.#cancel(context),
     };
-    branchKinds.set(branch, 'AT');
-    return branch;
+    return asBuiltIn(branch, 'AT');
   }
 
   async #run<Result>(context: BranchContext, work: BranchWork<Result>): Promise<Result> {
@@ -165,7 +164,7 @@ export class AtBranches {
     const attempt = () =>
       this.#fence.run({ transaction, branch, operation: 'run' }, (query) =>
         this.#withSessionState(this.#dialect.branch, query, context, async () => {
-          firstCalls.delete(context); // from now on, a fence row may be from this call
+          callOf(context).isFirst = false; // from now on, a fence row may be from this call
           const result = await work(query, context);
           await this.#schemaWatch.check(query, context);
           return result;
@@ -174,7 +173,7 @@ export class AtBranches {
     const { verdict, result } = await this.#schemaWatch.withCurrentTables(attempt).catch((error: unknown) => {
       throw isLockedByBranch(error) ? lockTimeoutError(context, error) : error;
     });
-    if (verdict === 'repeated' && firstCalls.has(context)) throw reusedIdError(context);
+    if (verdict === 'repeated' && callOf(context).isFirst === true) throw reusedIdError(context);
     if (verdict !== 'late') return result as Result;
     throw new QuorateError(
       'branch-ended',

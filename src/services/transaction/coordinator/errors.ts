@@ -4,7 +4,6 @@
  */
 import { withCallerStack } from '../../../base/core/caller-stack.ts';
 import type { Clock } from '../../../base/core/clock.ts';
-import { sharedWeakMap, sharedWeakSet } from '../../../base/core/copies.ts';
 import { meaningOf } from '../../../base/core/error-meaning.ts';
 import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
 import { isDefiniteRefusal } from '../../../base/core/outcome.ts';
@@ -81,8 +80,8 @@ export function isNonRetryable(error: unknown): boolean {
   );
 }
 
-/** The errors created for HTTP 4xx responses. */
-const httpRefusals = /* @__PURE__ */ sharedWeakSet<object>('httpRefusals');
+/** Marks the errors created for HTTP 4xx responses. */
+const HTTP_REFUSAL = /* @__PURE__ */ Symbol.for('quorate.http-refusal');
 
 /**
  * Infers from an attempt's error whether the attempt took effect: it did not (`none`), the service rejected it
@@ -93,7 +92,7 @@ const httpRefusals = /* @__PURE__ */ sharedWeakSet<object>('httpRefusals');
 export function effectOfError(error: unknown, isRefusal: boolean): Effect {
   if (isQuorateError(error) && error.outcome === 'failed') return 'none';
   const { kind, outcome } = meaningOf(error);
-  if (outcome === 'failed' || httpRefusals.has(error as object)) return 'refused';
+  if (outcome === 'failed' || (isQuorateError(error) && HTTP_REFUSAL in error)) return 'refused';
   if (isRefusal && isDefiniteRefusal(causesOf(error).find((cause) => isQuorateError(cause)))) return 'refused';
   if (kind === 'no-answer' || kind === 'stopped' || isQuorateError(error, 'commit-unknown')) return 'unanswered';
   return isRefusal && !causesOf(error).some((cause) => isQuorateError(cause)) ? 'refused' : 'possible';
@@ -119,17 +118,17 @@ export function checkResponse(result: unknown, clock: Clock): void {
     isRefusal && !TEMPORARY_STATUSES.includes(status)
       ? new FinalError(message, { outcome: 'unknown' })
       : new QuorateError('not-received', message, { outcome: 'unknown' });
-  if (isRefusal) httpRefusals.add(error);
+  if (isRefusal) Object.defineProperty(error, HTTP_REFUSAL, { value: true });
   const retryAfterMs = parseRetryAfter(retryAfterHeaderOf(result), clock);
   throw retryAfterMs === undefined ? error : Object.assign(error, { retryAfterMs });
 }
 
-/** Maps an error to the step that threw it. */
-const stepByError = /* @__PURE__ */ sharedWeakMap<object, string>('stepByError');
+/** The key under which an error has the step that threw it. */
+const STEP = /* @__PURE__ */ Symbol.for('quorate.step');
 
 /** Records which step threw an error. The saga function may rethrow that error, or wrap it as a `cause`. */
 export function setErrorStep(error: unknown, step: string): void {
-  if (isError(error)) stepByError.set(error, step);
+  if (isError(error)) Reflect.defineProperty(error, STEP, { value: step, configurable: true });
 }
 
 /** An error as it is stored. The inherited `bigints` and `dates` list where `details` holds values of those types. */
@@ -145,7 +144,7 @@ export interface StoredError extends Omit<StoredValue, 'value'> {
 }
 
 export function storedError(error: unknown): StoredError {
-  const steps = causesOf(error).map((cause) => stepByError.get(cause));
+  const steps = causesOf(error).map((cause) => (cause as { readonly [STEP]?: string })[STEP]);
   const step = steps.find((found) => found !== undefined);
   const from = step === undefined ? {} : { step };
   if (!isQuorateError(error)) return { ...from, code: 'failed', message: fullReasonOf(error), outcome: 'unknown' };

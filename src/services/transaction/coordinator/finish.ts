@@ -5,7 +5,7 @@
 import { runObserved, sleepInBackground } from '../../../base/waiting/index.ts';
 import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { fullReasonOf } from '../../../io/sql/errors.ts';
-import { callsAfterRun, jointWorks, preparedBranches, type BranchContext } from '../branch.ts';
+import { jointWorkOf, kindOf, markCall, type BranchContext } from '../branch.ts';
 import { finishedMark } from '../records.ts';
 import type { StepRecord } from '../store/store.ts';
 import { checkResponse, isNonRetryable } from './errors.ts';
@@ -75,7 +75,7 @@ export async function finishSteps(
     });
     const call = async (callSignal: AbortSignal): Promise<void> => {
       const context = createStepContext(ledger.id, label, operation, callSignal);
-      if (step.effect === 'done' && jointWorks.has(branch)) callsAfterRun.add(context);
+      if (step.effect === 'done' && jointWorkOf(branch) !== undefined) markCall(context, { isAfterRun: true });
       if (branch[operation] === undefined) await requireNoEffect(step, context);
       else checkResponse(await runObserved(clock, activity, () => branch[operation]!(context)), clock);
     };
@@ -107,7 +107,7 @@ export async function finishSteps(
   const needsAttention = (): boolean => hasPermanentFailure || ledger.attempts + 1 >= options.attentionAfter;
   for (const step of [...plan.cancel, ...plan.uncompensatable]) {
     // An open or prepared database transaction holds locks, and nobody has seen its changes.
-    const isUnseen = isHeld(step) || preparedBranches.has(step.branch);
+    const isUnseen = isHeld(step) || kindOf(step.branch) === 'XA';
     if (problems.length === 0 || plan.keepsOrder !== true || isUnseen || needsAttention()) await finish('cancel', step);
   }
   for (const batch of confirmBatches(plan.confirm)) await Promise.all(batch.map((step) => finish('confirm', step)));
@@ -129,7 +129,7 @@ function confirmBatches(steps: readonly ExecutedStep[]): ExecutedStep[][] {
   const batches: ExecutedStep[][] = [];
   for (const step of steps) {
     const last = batches.at(-1) ?? [];
-    const arePrepared = [step, ...last].every(({ branch }) => preparedBranches.has(branch));
+    const arePrepared = [step, ...last].every(({ branch }) => kindOf(branch) === 'XA');
     if (arePrepared && last.length > 0 && last.length < MAX_CONCURRENT_CONFIRMS) last.push(step);
     else batches.push([step]);
   }

@@ -9,11 +9,9 @@ import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { handlerTransaction, withinHandlerQuota } from '../../../io/sql/handler-share.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import {
-  alwaysCancelled,
-  branchKinds,
-  callsAfterRun,
-  firstCalls,
-  jointWorks,
+  asBuiltIn,
+  callOf,
+  markOperation,
   reusedIdError,
   type BranchContext,
   type RecallingBranch,
@@ -51,7 +49,7 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
   const { confirm, cancel, alwaysCancel = false } = work;
   checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');
   const runAndCheck = (context: BranchContext) => async (query: Query) => {
-    firstCalls.delete(context); // from now on the fence table may hold a row from this call, so a repeat no longer indicates a reused id
+    callOf(context).isFirst = false; // from now on the fence table may hold a row from this call, so a repeat no longer indicates a reused id
     const result = await work.run(query);
     encodeResult(context.branch, result, 'failed');
     // Roll back if the step has timed out and has no compensation, because nothing would undo a late commit.
@@ -80,13 +78,13 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
           const verdict = await fence.enter(query, { ...operation(context, 'cancel'), undoes: 'run' });
           // `first`: the step ran and has not been compensated. `empty`: the fence has no row for the step.
           if (verdict === 'first' || (alwaysCancel && verdict === 'empty')) await cancel(query);
-          else if (verdict === 'empty' && callsAfterRun.has(context)) throw missingFenceRowError(fence);
+          else if (verdict === 'empty' && callOf(context).isAfterRun === true) throw missingFenceRowError(fence);
         }),
     }),
   };
-  branchKinds.set(branch, 'inDatabase');
-  if (alwaysCancel && branch.cancel) alwaysCancelled.add((branch as { readonly cancel: object }).cancel);
-  jointWorks.set(branch, {
+  if (alwaysCancel && branch.cancel)
+    markOperation((branch as { readonly cancel: object }).cancel, { isAlwaysCalled: true });
+  return asBuiltIn(branch, 'inDatabase', {
     fence,
     run: (context, beforeCommit) =>
       handlerTransaction(
@@ -98,7 +96,6 @@ export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result
         context,
       ),
   });
-  return branch;
 }
 
 /**
@@ -119,7 +116,7 @@ function operation({ transaction, branch }: BranchContext, name: string): Fenced
  * @throws QuorateError with code `id-reused` if the fence row belongs to an earlier transaction with the same id
  */
 function resultOf<Result>({ verdict, result }: FenceAnswer<Result>, context: BranchContext): Result {
-  if (verdict === 'repeated' && firstCalls.has(context)) throw reusedIdError(context);
+  if (verdict === 'repeated' && callOf(context).isFirst === true) throw reusedIdError(context);
   if (verdict !== 'late') return result as Result;
   throw new FinalError('the step arrived after its undo');
 }

@@ -5,7 +5,7 @@
 import { expectWork, retryTemporary, observeRetry } from '../../../base/waiting/index.ts';
 import { fullReasonOf } from '../../../io/sql/errors.ts';
 import type { Query } from '../../../io/sql/query.ts';
-import { jointWorks, type JointWork } from '../branch.ts';
+import { jointWorkOf, type JointWork } from '../branch.ts';
 import { ABORT, BEGIN, RETRY } from '../records.ts';
 import {
   hasEnded,
@@ -323,7 +323,7 @@ export class SagaLedger {
   /** The branch's {@link JointWork}, if it uses the same database as the store. */
   jointWorkOf(branch: object): JointWork | null {
     const { store } = this.#settings;
-    const work = jointWorks.get(branch);
+    const work = jointWorkOf(branch);
     return work !== undefined && isLocal(store) && store.database === work.fence.database ? work : null;
   }
 

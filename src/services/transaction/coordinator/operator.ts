@@ -1,4 +1,4 @@
-import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { ABORT, BEGIN, CHILD, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.ts';
@@ -17,8 +17,10 @@ import { History } from './history.ts';
 import { changeTransaction, isSuspended, requestRetry } from './requests.ts';
 import type { StoredResult } from './results.ts';
 
-/** The store of each operator, for the status page. A property could collide with a field of a user's subclass. */
-export const operatorStores = /* @__PURE__ */ sharedWeakMap<object, TransactionStore>('operatorStores');
+// SHIM: use `operator[INTERNALS]?.store`.
+export const operatorStores = {
+  get: (operator: TransactionOperator): TransactionStore | undefined => operator[INTERNALS]?.store,
+};
 
 /** Whether the records belong to a saga. Other features share the store, and `History` cannot parse their records. */
 function isSaga(steps: readonly StepRecord[]): boolean {
@@ -72,6 +74,8 @@ export async function listStuckFirst(operator: TransactionOperator, limit: numbe
  * the store; the coordinators carry out the requests.
  */
 export class TransactionOperator {
+  /** Gives the status page the store. @internal */
+  declare readonly [INTERNALS]?: { readonly store: TransactionStore };
   readonly #store: TransactionStore;
   readonly #afterAbort: ((id: string) => unknown) | undefined;
 
@@ -82,7 +86,7 @@ export class TransactionOperator {
   constructor(store: TransactionStore, afterAbort?: (id: string) => unknown) {
     this.#afterAbort = afterAbort;
     this.#store = checkStore(store);
-    operatorStores.set(this, this.#store);
+    Object.defineProperty(this, INTERNALS, { value: { store } });
   }
 
   /**

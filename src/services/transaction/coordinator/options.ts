@@ -89,9 +89,9 @@ const OPTION_KEYS = 'store maxRunning maxWaiting leaseMs pollMs keepMs onProblem
  */
 export function checkCoordinatorOptions(options: CoordinatorOptions): CoordinatorSettings {
   refuseListedSagas(options, 'transactions');
-  const checked = checkOptionKeys('openCoordinator', options, OPTION_KEYS);
-  const { store, random = systemRandom, clock, ...numbers } = checked;
-  const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = numbers;
+  checkOptionKeys('openCoordinator', options, OPTION_KEYS);
+  const { store, random = systemRandom, clock = systemClock } = options;
+  const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = options;
   checkNumber('leaseMs', leaseMs, { min: 100 });
   return {
     store: checkStore(store),
@@ -100,8 +100,8 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
     leaseMs,
     pollMs: Math.min(checkNumber('pollMs', pollMs, { min: 1 }), leaseMs / 4), // the poll loop also renews leases
     keepMs: checkNumber('keepMs', keepMs, { min: 0 }),
-    clock: clock ?? systemClock,
-    nextTurn: sharedTurn(clock ?? systemClock),
+    clock,
+    nextTurn: sharedTurn(clock),
     random,
     report: {
       store: problemReporter(options, 'the store of transactions does not answer'),

@@ -3,7 +3,7 @@ import { asInterruption } from '../../../base/core/interruption.ts';
 import { onDeadline, waitAtMost } from '../../../base/waiting/index.ts';
 import { fullReasonOf } from '../../../io/sql/errors.ts';
 import { storableReason } from '../../../io/sql/table.ts';
-import { kindOf, preparedBranches } from '../branch.ts';
+import { kindOf } from '../branch.ts';
 import { ABORT, CONTINUES } from '../records.ts';
 import type { StepRecord, TransactionHistory } from '../store/store.ts';
 import { isLocking, unexpectedAbortError } from './abort-causes.ts';
@@ -280,7 +280,7 @@ export class SagaRun {
     }
     // If only prepared (XA) branches remain, store the result with the decision. The final write then need not be
     // durable: losing it only repeats their idempotent confirmations.
-    const isTwoPhase = !tellsParent && due.every(({ branch }) => preparedBranches.has(branch));
+    const isTwoPhase = !tellsParent && due.every(({ branch }) => kindOf(branch) === 'XA');
     await ledger.write({ state: 'committing', ...((isTwoPhase || tellsParent) && { output }), attempts: 0 });
     return this.#finish('committed', output, { hasReturned: true, isDurable: !isTwoPhase });
   }

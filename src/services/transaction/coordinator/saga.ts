@@ -282,11 +282,10 @@ export function saga<Input, Result>(
   run: (step: SagaStep<Input>, input: Input) => Result | Promise<Result>,
   options: SagaOptions = {},
 ): Saga<Input, Result> {
-  const checked = options;
-  checkOptionKeys('saga', checked, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version');
-  const { timeoutMs = Infinity, attentionAfter = 10 } = checked;
-  const { firstPauseMs = defaultUpTo(100, checked.maxPauseMs), maxPauseMs = Math.max(60_000, firstPauseMs) } = checked;
-  const { version } = checked;
+  checkOptionKeys('saga', options, 'timeoutMs firstPauseMs maxPauseMs attentionAfter errors version');
+  const { timeoutMs = Infinity, attentionAfter = 10 } = options;
+  const { firstPauseMs = defaultUpTo(100, options.maxPauseMs), maxPauseMs = Math.max(60_000, firstPauseMs) } = options;
+  const { version } = options;
   if (version !== undefined)
     checkName('name', storedName(name, checkNumber('version', version, { min: 1, max: 1000 })));
   return Object.freeze({
@@ -298,7 +297,7 @@ export function saga<Input, Result>(
       maxPauseMs: checkNumber('maxPauseMs', maxPauseMs, { min: firstPauseMs }),
       attentionAfter: checkNumber('attentionAfter', attentionAfter, { min: 1 }),
       ...(version !== undefined && { version }),
-      ...(checked.errors !== undefined && { errors: checkErrorClasses(checked.errors) }),
+      ...(options.errors !== undefined && { errors: checkErrorClasses(options.errors) }),
     },
   });
 }

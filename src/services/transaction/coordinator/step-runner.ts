@@ -15,7 +15,7 @@ import {
 } from '../../../base/waiting/index.ts';
 import { fullReasonOf } from '../../../io/sql/errors.ts';
 import type { Query } from '../../../io/sql/query.ts';
-import { alwaysCancelled, firstCalls, kindOf, type JointWork } from '../branch.ts';
+import { callOf, kindOf, markCall, operationOf, type JointWork } from '../branch.ts';
 import { BEGIN } from '../records.ts';
 import { holdsLocks, isBugInStep } from './abort-causes.ts';
 import { Children } from './children.ts';
@@ -139,7 +139,7 @@ export class StepRunner {
       if (this.#isStopped(step)) return this.#failStopped(step);
       const previousEffect = step.effect;
       const context = this.#createContext(step);
-      if (previousEffect === 'none' && !ledger.history.mayHaveUnrecordedSteps) firstCalls.add(context);
+      if (previousEffect === 'none' && !ledger.history.mayHaveUnrecordedSteps) markCall(context, { isFirst: true });
       step.effect = 'unanswered';
       try {
         const traced = { saga: this.#definition.name, step: step.name, operation: 'run' } as const;
@@ -233,7 +233,7 @@ export class StepRunner {
     const running = withTimeout({ ...limit, letsProcessExit: true }, (timeout) =>
       withAnySignal([context.signal, timeout, cancellation], async (signal) => {
         const timedContext = { ...context, signal };
-        if (firstCalls.has(context)) firstCalls.add(timedContext);
+        if (callOf(context).isFirst === true) markCall(timedContext, { isFirst: true });
         const result = await step.branch.run(timedContext);
         const gaveUpAfter = timeout.aborted ? 'timeout' : this.#isCancelled(step) && 'cancellation';
         if (gaveUpAfter) step.result = result;
@@ -272,7 +272,7 @@ export class StepRunner {
         return await this.#runInSharedTransaction(step, beginRecord, jointWork, context);
       } catch (error) {
         if (!isQuorateError(error, 'commit-unknown')) throw error;
-        firstCalls.delete(context);
+        callOf(context).isFirst = false;
         await this.#ledger.ensureCreated(error);
         this.#begin(step, beginRecord);
         await this.#ledger.flush();
@@ -373,8 +373,7 @@ function cancellationError({ label }: ExecutedStep, event: string, outcome: Outc
 
 /** The least effect that a failed attempt is assumed to have had. */
 function leastEffectOf(step: ExecutedStep, error: unknown): Effect {
-  const { cancel } = step.branch as { readonly cancel?: object };
-  return isPassedOn(step, error) || (cancel !== undefined && alwaysCancelled.has(cancel)) ? 'refused' : 'none';
+  return isPassedOn(step, error) || operationOf(step.branch, 'cancel')?.isAlwaysCalled ? 'refused' : 'none';
 }
 
 /**

@@ -1,4 +1,4 @@
-import { jointWorks } from '../branch.ts';
+import { jointWorkOf } from '../branch.ts';
 import { BranchFence } from '../fence.ts';
 import { isLocal, type TransactionStore } from '../store/store.ts';
 import { isNonRetryable } from './errors.ts';
@@ -17,7 +17,7 @@ export async function unrecordedSteps(
   store: TransactionStore,
 ): Promise<string[]> {
   const found: string[] = [];
-  for (const fence of new Set(steps.flatMap(({ branch }) => jointWorks.get(branch)?.fence ?? [])))
+  for (const fence of new Set(steps.flatMap(({ branch }) => jointWorkOf(branch)?.fence ?? [])))
     found.push(...(await readUnfinishedSteps(fence, id)));
   if (isLocal(store)) found.push(...(await readUnfinishedSteps(new BranchFence(store.database), id)));
   const known = new Set([...uncalledLabels, ...steps.map(({ label }) => label)]);

@@ -3,12 +3,11 @@
  * timing out. Before committing, the coordinator therefore asks each held branch to vote, which is a promise to keep
  * its work.
  */
-import { voters, type Voter } from '../branch.ts';
+import { operationOf, type Voter } from '../branch.ts';
 import type { ExecutedStep } from './step.ts';
 
 function voterOf({ branch, effect }: ExecutedStep): Voter | undefined {
-  const { confirm } = branch as { readonly confirm?: object };
-  return effect === 'done' ? confirm && voters.get(confirm) : undefined;
+  return effect === 'done' ? operationOf(branch, 'confirm')?.voter : undefined;
 }
 
 /** Whether the work of a step waits in an open database transaction, which ends with its process. */

@@ -4,7 +4,7 @@ import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
 import type { Database } from '../../../io/sql/database.ts';
-import { branchKinds, voters, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.ts';
+import { asBuiltIn, markOperation, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.ts';
 import { checkStore, readDecision, type Decision, type DecisionStore } from '../decision.ts';
 import { BranchFence } from '../fence.ts';
 import { endBranch, nameOf, runFenced, type BranchNames } from '../finish.ts';
@@ -73,11 +73,10 @@ export class HeldBranches {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: HeldOptions) {
-    const checked = options;
-    checkOptionKeys('HeldBranches', checked, 'store askAfterMs maxHoldMs maxOpen lockTimeoutMs table onError log');
-    const { store, maxOpen = 5 } = checked;
-    const { askAfterMs = defaultUpTo(8000, checked.maxHoldMs), maxHoldMs = Math.max(60_000, askAfterMs) } = checked;
-    const { lockTimeoutMs = 3000, table = 'quorate_fence' } = checked;
+    checkOptionKeys('HeldBranches', options, 'store askAfterMs maxHoldMs maxOpen lockTimeoutMs table onError log');
+    const { store, maxOpen = 5 } = options;
+    const { askAfterMs = defaultUpTo(8000, options.maxHoldMs), maxHoldMs = Math.max(60_000, askAfterMs) } = options;
+    const { lockTimeoutMs = 3000, table = 'quorate_fence' } = options;
     this.#options = {
       store: checkStore(store),
       askAfterMs: checkNumber('askAfterMs', askAfterMs, { min: 1 }),
@@ -93,7 +92,7 @@ export class HeldBranches {
     this.#fence = new BranchFence(database, { table });
     const namesOf = ({ transaction, branch }: BranchNames) => ({ transaction, branch });
     this.#report = reporter<[BranchNames]>(
-      { ...checked, clock: database.clock },
+      { ...options, clock: database.clock },
       'a held branch ended without a decision, or failed to end',
       namesOf,
     );
@@ -125,14 +124,12 @@ export class HeldBranches {
    */
   branch<Result>(work: BranchWork<Result>): Required<Branch<Result>> {
     const confirm = (context: BranchContext): Promise<void> => this.#end(context, 'commit');
-    voters.set(confirm, this.#voter);
     const branch: Required<Branch<Result>> = {
       run: (context) => this.#run(context, work),
-      confirm,
+      confirm: markOperation(confirm, { voter: this.#voter }),
       cancel: (context) => this.#end(context, 'abort'),
     };
-    branchKinds.set(branch, 'held');
-    return branch;
+    return asBuiltIn(branch, 'held');
   }
 
   readonly #voter: Voter = {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import { waitAtMost } from '../../../base/waiting/index.ts';
-import { firstCalls, type BranchContext } from '../branch.ts';
+import { callOf, type BranchContext } from '../branch.ts';
 
 /** The limits of one `HeldBranches` instance. Pools are compared by object identity. */
 interface SlotPool {
@@ -51,7 +51,7 @@ export class HeldSlots {
       this.#grantedRequests.delete(request);
       this.#grantFreeSlots();
     };
-    const mayWait = firstCalls.has(context) || this.#hasSlot(request);
+    const mayWait = callOf(context).isFirst === true || this.#hasSlot(request);
     const mustQueue = mayWait && [...this.#waiting].some((other) => other.pool === pool);
     if (!mustQueue && this.#holdersOf(pool).length < pool.maxOpen) this.#grantedRequests.add(request);
     else if (mayWait) this.#waiting.add(request);

@@ -2,7 +2,7 @@
  * Detects relays that read the same outbox but send to different destinations (targets). Each message goes to only one
  * relay, so each destination would silently miss some messages.
  */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { crc32 } from '../../../base/core/crc32.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { encoder } from '../../../base/core/utf8.ts';
@@ -19,12 +19,9 @@ interface Adapter {
 
 type Send = (...values: never[]) => unknown;
 
-const adapters = /* @__PURE__ */ sharedWeakMap<Send, Adapter>('target.adapters');
-
 /** Registers a send function as a built-in adapter. */
 export function asAdapter<Marked extends Send>(send: Marked, adapter: Adapter): Marked {
-  adapters.set(send, adapter);
-  return send;
+  return Object.defineProperty(send, INTERNALS, { value: adapter });
 }
 
 /** A relay's destination, in a form that relays can compare. */
@@ -52,7 +49,7 @@ const UNNAMED = ' (no target)';
 export function resolveTarget(send: Send, option: string | undefined): Target {
   if (option !== undefined && !(typeof option === 'string' && TARGET_NAME_PATTERN.test(option)))
     throw new InvalidOptionError('target', option, '1 to 80 printable ASCII characters, without a space at either end');
-  const adapter = adapters.get(send);
+  const adapter = (send as { readonly [INTERNALS]?: Adapter })[INTERNALS];
   const name = option ?? (adapter === undefined ? UNNAMED : toValidName(adapter.target));
   return { name, adapter };
 }
@@ -79,10 +76,8 @@ function conflictError(table: string, ownTarget: string, other: string): Quorate
 /** A relay of this process. */
 export interface LocalRelay {
   readonly table: string;
-  readonly target: Target;
+  readonly target: Pick<Target, 'name'>;
 }
-
-const localRelays = /* @__PURE__ */ sharedWeakMap<Database, Set<LocalRelay>>('localRelays');
 
 /**
  * Checks a new relay against the other relays in this process. Different functions may share a destination, so only
@@ -92,7 +87,7 @@ const localRelays = /* @__PURE__ */ sharedWeakMap<Database, Set<LocalRelay>>('lo
  * @throws QuorateError with code `relay-conflict`
  */
 export function checkLocalRelays(database: Database, relay: LocalRelay): Set<LocalRelay> {
-  const relays = localRelays.getOrInsertComputed(database, () => new Set());
+  const relays = (database.localRelays ??= new Set());
   const { name } = relay.target;
   for (const { table, target } of relays) {
     if (table === relay.table && target.name !== name) throw conflictError(table, name, target.name);

@@ -2,16 +2,12 @@
  * Carries wakes between coordinators over PostgreSQL's LISTEN/NOTIFY. A wake is a notification that a transaction has
  * changed or ended, so that a coordinator need not wait for its next poll.
  */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { listenerOf, type Listen } from '../../../io/sql/listen.ts';
-import { poolOf } from '../../../io/sql/pools.ts';
+import { poolOf, poolStateOf } from '../../../io/sql/pools.ts';
 import { WakeNotifier } from '../../../io/sql/wake-notifier.ts';
 import type { TransactionStore } from './store.ts';
-import { wakeChannels, type WakeChannel } from './wakes.ts';
-
-/** All tables of a pool share one notifier. */
-const notifiers = /* @__PURE__ */ sharedWeakMap<object, WakeNotifier>('sagaNotifiers');
+import { setWakeChannel, type WakeChannel } from './wakes.ts';
 
 /** Sends a store's wakes through LISTEN/NOTIFY, if the database and its driver support that. */
 export function wakeByNotify(store: TransactionStore, database: Database, table: string, appListen?: Listen): void {
@@ -19,8 +15,8 @@ export function wakeByNotify(store: TransactionStore, database: Database, table:
   const pool = poolOf(database);
   const listen = appListen ?? listenerOf(pool, database.clock);
   if (listen === undefined) return;
-  const notifier = notifiers.getOrInsertComputed(pool, () => new WakeNotifier({ database, listen }, 'quorate_sagas'));
-  wakeChannels.set(store, tableChannel(notifier, table));
+  const notifier = (poolStateOf(pool).sagaNotifier ??= new WakeNotifier({ database, listen }, 'quorate_sagas'));
+  setWakeChannel(store, tableChannel(notifier, table));
 }
 
 /**

@@ -3,7 +3,7 @@
  * receiver act before its next poll. Wakes may be lost or duplicated, so the receiver always reads the store.
  */
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { waitAtMost } from '../../../base/waiting/index.ts';
 import { hasEnded, type TransactionChange, type TransactionStore } from './store.ts';
 
@@ -26,12 +26,23 @@ export interface WakeChannel {
   flush?(): Promise<void>;
 }
 
-/** The channel of each store. Stores that can reach other processes register theirs here. */
-export const wakeChannels = /* @__PURE__ */ sharedWeakMap<TransactionStore, WakeChannel>('sagaWakeChannels');
+/** The property in which a store carries its channel. */
+interface WithChannel {
+  readonly [INTERNALS]?: { readonly wakes: WakeChannel };
+}
+
+/** Sets the channel of a store, and returns it. A store that can reach other processes calls this when it is created. */
+export function setWakeChannel(store: TransactionStore, wakes: WakeChannel): WakeChannel {
+  Reflect.defineProperty(store, INTERNALS, { value: { wakes }, configurable: true });
+  return wakes;
+}
+
+// SHIM: use `setWakeChannel`.
+export const wakeChannels = { set: setWakeChannel };
 
 /** Returns a store's channel. The default reaches the coordinators that use the same store object. */
 export function wakeChannelOf(store: TransactionStore): WakeChannel {
-  return wakeChannels.getOrInsertComputed(store, () => localChannel());
+  return (store as WithChannel)[INTERNALS]?.wakes ?? setWakeChannel(store, localChannel());
 }
 
 /** How long closing waits for the last wakes to be sent. */
@@ -39,7 +50,7 @@ const FLUSH_MS = 250;
 
 /** Sends a store's pending wakes. Call it before the store's connections close. */
 export async function flushWakes(store: TransactionStore, clock: Clock): Promise<void> {
-  const flushed = wakeChannels.get(store)?.flush?.();
+  const flushed = wakeChannelOf(store).flush?.();
   if (flushed !== undefined) await waitAtMost({ clock, timeoutMs: FLUSH_MS }, flushed);
 }
 

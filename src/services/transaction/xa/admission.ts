@@ -2,11 +2,10 @@
  * Decides when an XA branch may take a connection from the pool, so that branches which wait for row locks cannot
  * starve the transaction that holds those locks.
  */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
 import type { Database } from '../../../io/sql/database.ts';
-import { knownPoolOf, poolOf } from '../../../io/sql/pools.ts';
+import { knownPoolOf, poolOf, poolStateOf } from '../../../io/sql/pools.ts';
 import type { BranchContext } from '../branch.ts';
 import type { BranchBounds } from './pinned-connections.ts';
 
@@ -36,8 +35,6 @@ interface AdmissionRequest {
   readonly admitted: PromiseWithResolvers<boolean>;
 }
 
-const instances = /* @__PURE__ */ sharedWeakMap<object, Admission>('admission.instances');
-
 /**
  * Admission control for XA branches, which prevents a connection pool deadlock: branches that wait for a row lock could
  * take every connection, while the transaction that holds the lock needs one to continue and commit. The application
@@ -62,8 +59,7 @@ export class Admission {
 
   /** Returns the instance that all branches of a pool share. */
   static of(database: Database): Admission {
-    const pool = poolOf(database);
-    return instances.getOrInsertComputed(pool, () => new Admission(database));
+    return (poolStateOf(poolOf(database)).xaAdmission ??= new Admission(database)) as Admission;
   }
 
   /**

@@ -4,7 +4,7 @@ import { asOneCall } from '../../../base/core/outcome.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import { OWN_SCHEMA, readLimitOption, storableReason } from '../../../io/sql/table.ts';
-import { preparedBranches, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
+import { asBuiltIn, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
 import { checkStore, readDecision, type DecisionStore } from '../decision.ts';
 import { BranchFence } from '../fence.ts';
 import { endBranch, nameOf, runFenced } from '../finish.ts';
@@ -109,9 +109,8 @@ export class XaBranches {
 
   /** @throws InvalidOptionError */
   constructor(database: Database, options: XaOptions) {
-    const checked = options;
-    checkOptionKeys('XaBranches', checked, 'coordinator lockTimeoutMs maxKept table');
-    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, table = 'quorate_fence' } = checked;
+    checkOptionKeys('XaBranches', options, 'coordinator lockTimeoutMs maxKept table');
+    const { coordinator, lockTimeoutMs = 3000, maxKept = 4, table = 'quorate_fence' } = options;
     if (typeof coordinator !== 'string' || !/^[\w-]{16,36}$/.test(coordinator)) {
       const allowed = 'a UUID, or another random text of 16 to 36 letters, digits, _ and -';
       throw new InvalidOptionError('coordinator', coordinator, allowed);
@@ -160,8 +159,7 @@ export class XaBranches {
       confirm: (context) => this.#end(this.#idOf(context), 'commit', context.signal),
       cancel: (context) => this.#end(this.#idOf(context), 'abort', context.signal),
     };
-    preparedBranches.add(branch);
-    return branch;
+    return asBuiltIn(branch, 'XA');
   }
 
   #idOf({ transaction, branch }: BranchContext): BranchId {

@@ -2,7 +2,6 @@
  * Lets a prepared XA branch on MariaDB or MySQL keep its connection for a short time, so that it can usually be
  * committed on that same connection.
  */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { onDeadline, sleepInBackground, holdProcessUntil } from '../../../base/waiting/index.ts';
 import type { Database, TransactionBounds } from '../../../io/sql/database.ts';
 import type { Query } from '../../../io/sql/query.ts';
@@ -38,8 +37,6 @@ export interface BranchBounds extends TransactionBounds {
   readonly restore?: (query: Query) => Promise<unknown>;
 }
 
-const instances = /* @__PURE__ */ sharedWeakMap<Database, PinnedConnections>('pinned-connections.instances');
-
 /**
  * Keeps a few connections checked out (pinned) between XA PREPARE and the decision. In MariaDB and MySQL, a connection
  * with a prepared branch is unusable until it ends that branch, so it would otherwise have to be closed. Most decisions
@@ -57,7 +54,7 @@ export class PinnedConnections {
 
   /** Returns the instance that all branches of a database share. */
   static of(database: Database): PinnedConnections {
-    return instances.getOrInsertComputed(database, () => new PinnedConnections(database));
+    return (database.pinnedConnections ??= new PinnedConnections(database)) as PinnedConnections;
   }
 
   /**

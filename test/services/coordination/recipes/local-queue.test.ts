@@ -77,7 +77,7 @@ describe('lock waiters in the same process', () => {
 });
 
 it('`LocalLockQueue` advances when a waiter aborts just as its turn arrives', async () => {
-  const line = LocalLockQueue.of({}, 'job');
+  const line = LocalLockQueue.of(new Map(), 'job');
   const { signal } = new AbortController();
   const impatient = new AbortController();
   const first = Promise.withResolvers<void>();

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import { sleep } from '../../../../src/base/waiting/index.ts';
 import { Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.ts';
-import { awaitSession, useSession } from '../../../../src/services/coordination/recipes/shared-session.ts';
+import { awaitSession } from '../../../../src/services/coordination/recipes/shared-session.ts';
 import { Owners } from '../owners.ts';
 
 it.each([
@@ -14,7 +14,7 @@ it.each([
     .fn((ttlMs: number) => client.openSession(ttlMs))
     .mockImplementationOnce((ttlMs) => client.openSession(ttlMs).finally(() => sleep(owners.clock, delayMs)));
   const session = await owners.settled(awaitSession(owners.open({ openSession }), 1000));
-  expect(() => session.requireValid()).not.toThrow();
+  expect(() => session.inStore.requireValid()).not.toThrow();
   expect(openSession).toHaveBeenCalledTimes(opened);
 });
 
@@ -61,9 +61,6 @@ it('a session stays open while it holds a lock, waits for one, or is used now an
 it('a session stays open during a call that holds no key yet', async () => {
   const owners = new Owners();
   const session = await owners.settled(awaitSession(owners.open(), 1000));
-  await Promise.all([
-    useSession(session, undefined, (signal) => sleep(owners.clock, 8000, signal)),
-    owners.run(8100, 100),
-  ]);
+  await Promise.all([session.use(undefined, (signal) => sleep(owners.clock, 8000, signal)), owners.run(8100, 100)]);
   expect(session.signal.aborted).toBe(false);
 });

@@ -8,7 +8,7 @@ import {
   sqliteDatabase,
   type Branch,
 } from '../../../../src/entries/transaction.ts';
-import { preparedBranches } from '../../../../src/services/transaction/branch.ts';
+import { asBuiltIn } from '../../../../src/services/transaction/branch.ts';
 import { Scene } from './scene.ts';
 
 const KINDS = ['own', 'prepared', 'database'] as const;
@@ -35,7 +35,7 @@ beforeEach(async () => {
     database: inDatabase(fence, work('database')),
     'other fence': inDatabase(other, work('other fence')),
   };
-  preparedBranches.add(branches.prepared);
+  asBuiltIn(branches.prepared, 'XA');
   return () => handle.close();
 });
 

@@ -6,7 +6,7 @@ import {
   TransactionAbortedError,
   type TransactionStore,
 } from '../../../../src/entries/transaction.ts';
-import { voters } from '../../../../src/services/transaction/branch.ts';
+import { markOperation } from '../../../../src/services/transaction/branch.ts';
 import { ABORT, CHILD_ENDED } from '../../../../src/services/transaction/records.ts';
 import { Scene } from './scene.ts';
 
@@ -322,7 +322,7 @@ describe('a parent saga', () => {
   it('rolls back its held steps without waiting for its children or for a failing `undo`', async () => {
     const { scene, ship } = setup();
     const held = { run: () => {}, confirm: () => {}, cancel: scene.logAction('rollback') };
-    voters.set(held.confirm, { vote: async () => {}, withdraw: () => {} });
+    markOperation(held.confirm, { voter: { vote: async () => {}, withdraw: () => {} } });
     const waiting = saga('waiting', async (step) => {
       await step('held', held);
       await Promise.all([step.child('ship', ship, 'a'), step('pay', refuse)]);

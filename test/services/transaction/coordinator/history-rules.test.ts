@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { FinalError, saga, type SagaStep } from '../../../../src/entries/transaction.ts';
-import { branchKinds, type BranchKind } from '../../../../src/services/transaction/branch.ts';
+import { asBuiltIn, type BranchKind } from '../../../../src/services/transaction/branch.ts';
 import { Scene } from './scene.ts';
 
 const MINUTE = 60_000;
@@ -152,7 +152,7 @@ it('the problem of a saga that leaves its history after a restored error names t
 describe.each<BranchKind>(['XA', 'AT', 'held'])('a saga that holds the locks of a branch of the kind %s', (kind) => {
   const lock = (step: SagaStep) => {
     const branch = { run() {}, confirm: scene.logAction('confirm'), cancel: scene.logAction('unlock') };
-    branchKinds.set(branch, kind);
+    asBuiltIn(branch, kind);
     return step('lock', branch);
   };
 
@@ -195,7 +195,7 @@ it.each<[string, BranchKind, () => unknown]>([
   ['an XA branch that was refused', 'XA', () => Promise.reject(new FinalError('no'))],
 ])('a bug pauses a saga after %s', async (_, kind, run) => {
   const branch = { run, cancel() {} };
-  branchKinds.set(branch, kind);
+  asBuiltIn(branch, kind);
   expect((await deploy((step) => step('write', branch).then(bug, bug))).state).toBe('open');
 });
 

@@ -8,7 +8,7 @@ import {
   deduplicationKeyOf,
   eventRecordName,
 } from '../../../../src/services/transaction/coordinator/events.ts';
-import { firstCalls } from '../../../../src/services/transaction/branch.ts';
+import { callOf } from '../../../../src/services/transaction/branch.ts';
 import { seedsFor } from '../../../support/budget.ts';
 import { catchWarnings } from '../../../support/warnings.ts';
 import { dyingStore, Scene } from './scene.ts';
@@ -541,10 +541,12 @@ it('`continueAsNew` forgets only the oldest event id beyond 1000', async () => {
   expect(scene.log).toEqual(['new', '0']);
 });
 
-it('only the first attempt of a step with a timeout is marked as having no earlier call (`firstCalls`)', async () => {
+it('only the first attempt of a step with a timeout is marked as having no earlier call (`isFirst`)', async () => {
   const isFirst: boolean[] = [];
   await start((step) =>
-    step('pay', (context) => isFirst.push(firstCalls.has(context)) === 1 && failTemporarily(), { timeoutMs: HOUR }),
+    step('pay', (context) => isFirst.push(callOf(context).isFirst === true) === 1 && failTemporarily(), {
+      timeoutMs: HOUR,
+    }),
   );
   await advance(1000);
   expect(isFirst).toEqual([true, false]);

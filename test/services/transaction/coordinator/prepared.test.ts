@@ -6,7 +6,7 @@ import {
   type Step,
   type TransactionStore,
 } from '../../../../src/entries/transaction.ts';
-import { preparedBranches } from '../../../../src/services/transaction/branch.ts';
+import { asBuiltIn } from '../../../../src/services/transaction/branch.ts';
 import { MAX_CONCURRENT_CONFIRMS } from '../../../../src/services/transaction/coordinator/finish.ts';
 import { dyingStore, Scene } from './scene.ts';
 import { beforeEach, expect, it } from 'vitest';
@@ -30,8 +30,7 @@ const plainBranch = (): Branch<unknown> => ({
 
 function preparedBranch(): Branch<unknown> {
   const branch = plainBranch();
-  preparedBranches.add(branch);
-  return branch;
+  return asBuiltIn(branch, 'XA');
 }
 
 /** Wraps the store so that each update is applied and logged 10 ms after the call. */

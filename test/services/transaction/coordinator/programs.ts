@@ -1,7 +1,7 @@
 import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import { TimeoutError, type Clock } from '../../../../src/entries/core.ts';
 import { FinalError, saga, type BranchContext, type Saga, type SagaStep } from '../../../../src/entries/transaction.ts';
-import { preparedBranches } from '../../../../src/services/transaction/branch.ts';
+import { asBuiltIn } from '../../../../src/services/transaction/branch.ts';
 
 /** One call of `step`. The `id` identifies the work; several calls may share a `name`. */
 export interface Call {
@@ -181,7 +181,7 @@ export class Services {
       ...(isHeld && { confirm }),
       ...(kind === 'recall' && { recall }),
     };
-    if (kind === 'prepare') preparedBranches.add(branch);
+    if (kind === 'prepare') asBuiltIn(branch, 'XA');
     const result = await step(name, branch, { pivot: kind === 'pivot', ...(fault === 'mute' && { maxAttempts: 2 }) });
     if (result !== id) this.wrongs.push(`${id} got the result of ${result}`);
   }

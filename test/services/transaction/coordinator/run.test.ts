@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
 import { ClosedError, QuorateError } from '../../../../src/entries/core.ts';
 import { BranchFence, FinalError, inDatabase, saga, type Step } from '../../../../src/entries/transaction.ts';
-import { firstCalls, jointWorks } from '../../../../src/services/transaction/branch.ts';
+import { asBuiltIn, callOf } from '../../../../src/services/transaction/branch.ts';
 import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.ts';
 import { History } from '../../../../src/services/transaction/coordinator/history.ts';
 import {
@@ -128,7 +128,10 @@ describe('a first run', () => {
       run: () => Promise.reject(new QuorateError('unavailable', 'away')),
       cancel: scene.logAction('undo'),
     };
-    jointWorks.set(debit, { fence: new BranchFence(store.database), run: () => Promise.reject(commitUnknown) });
+    asBuiltIn(debit, 'inDatabase', {
+      fence: new BranchFence(store.database),
+      run: () => Promise.reject(commitUnknown),
+    });
     expect([await run(NEW, (step) => step('debit', debit, { maxAttempts: 1 })), scene.log]).toMatchObject([
       aborted,
       ['undo'],
@@ -138,7 +141,7 @@ describe('a first run', () => {
   it('returns results to parallel steps only after COMMIT', async () => {
     const { store, query, run } = open();
     const debit = { run: refuse };
-    jointWorks.set(debit, {
+    asBuiltIn(debit, 'inDatabase', {
       fence: new BranchFence(store.database),
       async run(_, end) {
         await after(200)();
@@ -283,7 +286,8 @@ describe('a resumed run', () => {
   );
 
   it('never assumes that a step is running for the first time', async () => {
-    const order = (step: Step) => step('a', () => 1).then(() => step('b', (context) => firstCalls.has(context)));
+    const order = (step: Step) =>
+      step('a', () => 1).then(() => step('b', (context) => callOf(context).isFirst === true));
     expect(await open().run(resumed({}), order)).toMatchObject({ output: '{"value":false}' });
   });
 });

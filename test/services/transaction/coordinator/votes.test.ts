@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { voters } from '../../../../src/services/transaction/branch.ts';
+import { markOperation } from '../../../../src/services/transaction/branch.ts';
 import type { ExecutedStep } from '../../../../src/services/transaction/coordinator/step.ts';
 import { collectVotes, isHeld, withdrawVotes } from '../../../../src/services/transaction/coordinator/votes.ts';
 
 function setup() {
   const [confirm, voter] = [() => {}, { vote: vi.fn(async () => {}), withdraw: vi.fn() }];
-  voters.set(confirm, voter);
+  markOperation(confirm, { voter: voter });
   const steps = [
     { label: 'plain', effect: 'done', branch: {} },
     { label: 'debit', effect: 'done', branch: { confirm } },

@@ -7,7 +7,7 @@ import {
   saga,
   type CoordinatorOptions,
 } from '../../../../src/entries/transaction.ts';
-import { wakeChannels } from '../../../../src/services/transaction/store/wakes.ts';
+import { setWakeChannel } from '../../../../src/services/transaction/store/wakes.ts';
 import { inCluster } from '../../app/embedded/cluster.ts';
 import { drive } from '../../jobs/drive.ts';
 import { approval, expectWakes, order, RARE_POLLS } from './wake-cases.ts';
@@ -69,7 +69,7 @@ it('continuous wake-up notifications cause only about one poll per 10 ms', async
 
 it('one poll delivers more than 200 results when wakes are lost', async () => {
   const { clock, store, open } = setup();
-  wakeChannels.set(store, { announce() {}, watchAll: () => () => {} });
+  setWakeChannel(store, { announce() {}, watchAll: () => () => {} });
   const [web, onResult] = [open({}), vi.fn()];
   for (let index = 0; index < 500; index++) void web.run(order, `${index}`).then(onResult);
   await clock.run(100);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { firstCalls, type BranchContext } from '../../../../src/services/transaction/branch.ts';
+import { markCall, type BranchContext } from '../../../../src/services/transaction/branch.ts';
 import { HeldSlots } from '../../../../src/services/transaction/held/slots.ts';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 
@@ -11,7 +11,7 @@ function setup() {
   function take(pool: ReturnType<typeof poolOf>, transaction: string, isNewStep = true) {
     const controller = new AbortController();
     const context = { transaction, signal: controller.signal } as BranchContext;
-    if (isNewStep) firstCalls.add(context);
+    if (isNewStep) markCall(context, { isFirst: true });
     const slot = { state: 'waiting', release: () => {}, controller };
     const grant = (release: () => void) => Object.assign(slot, { state: 'granted', release });
     const result = HeldSlots.of(clock).take(pool, context);

@@ -3,7 +3,7 @@
  * due in the same millisecond also get a rank.
  */
 import { evictOldest } from '../../../../base/collections/evict.ts';
-import { sharedWeakMap } from '../../../../base/core/copies.ts';
+import { internalsOf } from '../../internals.ts';
 import type { CoordinationStore } from '../../store.ts';
 
 /** A task's position in the due-time index. */
@@ -26,8 +26,6 @@ const MAX_DELAY_MS = 10_000;
 /** How many distinct milliseconds are tracked. */
 const MAX_REMEMBERED = 16_384;
 
-const allocators = /* @__PURE__ */ sharedWeakMap<CoordinationStore, PositionAllocator>('positions.allocators');
-
 /** Assigns FIFO positions to tasks that are due at the same time. A full millisecond overflows into the next. */
 export class PositionAllocator {
   /**
@@ -38,7 +36,7 @@ export class PositionAllocator {
 
   /** Returns the allocator that all queues on a store share. */
   static of(store: CoordinationStore): PositionAllocator {
-    return allocators.getOrInsertComputed(store, () => new PositionAllocator());
+    return (internalsOf(store).positions ??= new PositionAllocator());
   }
 
   /** Takes the first free position at or after a time. */

@@ -9,10 +9,11 @@ import type { LogOptions, Report } from '../../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
 import { asOneCall, type TrackWrite } from '../../../../base/core/outcome.ts';
 import { nullOnError } from '../../../../io/client/errors.ts';
-import { logOf, reportUnlessOutage } from '../../background.ts';
+import { reportUnlessOutage } from '../../background.ts';
 import { checkName, checkValue } from '../../checks.ts';
 import { countKeys } from '../../create-store.ts';
 import type { Entry } from '../../entry.ts';
+import { internalsOf } from '../../internals.ts';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.ts';
 import { retryCall } from '../../waits.ts';
 import { checkTaskSize, parseRecord, type TaskRecord } from './record.ts';
@@ -66,7 +67,7 @@ export class TaskTable {
   readonly #wallTime: () => number;
 
   /** @throws InvalidOptionError */
-  constructor(store: CoordinationStore, name: string, report: Report, log = logOf(store)) {
+  constructor(store: CoordinationStore, name: string, report: Report, log = internalsOf(store).log) {
     this.store = store;
     this.owner = { log };
     this.#report = report;

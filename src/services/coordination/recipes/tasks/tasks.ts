@@ -7,8 +7,9 @@ import { systemRandom } from '../../../../base/core/system.ts';
 import { checkSignal, holdProcessUntil } from '../../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../../io/requests/traced.ts';
 import type { CallOptions } from '../../../../io/requests/call-options.ts';
-import { randomOf, createStoreReporter } from '../../background.ts';
+import { createStoreReporter } from '../../background.ts';
 import { requireFencing } from '../../checks.ts';
+import { internalsOf } from '../../internals.ts';
 import type { CoordinationStore, ListOptions } from '../../store.ts';
 import { retryCall, signalOf } from '../../waits.ts';
 import { copyAsStored } from '../json.ts';
@@ -137,7 +138,7 @@ export class Tasks<Input = unknown, Result = unknown> {
   constructor(store: CoordinationStore, name: string, options: TasksOptions = {}) {
     const { ttlMs = 15_000, maxTasks = 100_000, unsafe = false } = options;
     const { maxAttempts = 5, retryMs = 1000, keepMs = 3_600_000, keepFailedMs = 2_592_000_000 } = options;
-    const { random = randomOf(store) ?? systemRandom } = options;
+    const { random = internalsOf(store).random ?? systemRandom } = options;
     checkOptionKeys(
       'Tasks',
       options,

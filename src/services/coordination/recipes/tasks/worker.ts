@@ -17,7 +17,7 @@ import {
 import { Runner } from '../../../../base/waiting/runner.ts';
 import { addWork, DRAIN_MS } from '../../../../base/waiting/work.ts';
 import { reportUnlessOutage } from '../../background.ts';
-import { holdersOf } from '../../drain.ts';
+import { internalsOf } from '../../internals.ts';
 import { backgroundRetryOptions, retryCall, retryWhenLost } from '../../waits.ts';
 import { ReminderBuffer } from './reminder-buffer.ts';
 import type { TaskRules } from './rules.ts';
@@ -331,7 +331,7 @@ export class TaskWorker {
   #runHandler(task: RunningTask): Promise<unknown> {
     return this.#runner.run({ what: `the task ${task.id}`, stuckWaitMs: 0 }, ({ signal }) => {
       onAbort(signal, () => task.abort(signal.reason));
-      return holdersOf(this.#options.table.store).runHandler(() => this.#options.handler(task));
+      return internalsOf(this.#options.table.store).holders.runHandler(() => this.#options.handler(task));
     });
   }
 
