@@ -71,7 +71,7 @@ export class Fence {
    */
   check(request: Fenced | { readonly queue: string; readonly token: number }): void {
     if (isPromise(request)) throw new InvalidOptionError('request', request, 'a grant: await the lock first');
-    const fenced = toFenced(request);
+    const fenced = toFenced(checkOptions('request', request, 'the grant of a lock, or its JSON form'));
     const { engine: rawEngine, token: rawToken, isShared = false } = fenced;
     const engine = checkEngine('engine', rawEngine);
     const cluster = checkCluster('cluster', fenced.cluster);

@@ -41,9 +41,11 @@ const WILDCARD_ADDRESS = /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/;
  *
  * @throws InvalidOptionError
  */
-export function checkOwnInstance(instance: ServiceInstance, owner: LogOptions = {}): RegisteredInstance {
-  const fields: ServiceInstance & { readonly isDraining?: boolean } = instance;
-  checkOptionKeys('a service instance', fields, 'address weight zone version metadata isDraining', owner);
+export function checkOwnInstance(
+  instance: ServiceInstance & { readonly isDraining?: boolean },
+  owner: LogOptions = {},
+): RegisteredInstance {
+  checkOptionKeys('a service instance', instance, 'address weight zone version metadata isDraining', owner);
   const checked = checkInstance(instance);
   if (WILDCARD_ADDRESS.test(checked.address))
     throw new InvalidOptionError(
@@ -62,6 +64,7 @@ function checkInstance(instance: ServiceInstance & { readonly isDraining?: boole
   if (zone !== undefined) checkText('zone', zone, NAME_PATTERN, 'a name of 1 to 512 printable ASCII characters');
   if (version !== undefined) checkText('version', version, /^/, 'a string');
   if (metadata !== undefined) checkMetadata(metadata);
+  if (typeof isDraining !== 'boolean') throw new InvalidOptionError('isDraining', isDraining, 'true or false');
   const options = Object.entries({ weight, zone, version, metadata: metadata && { ...metadata } }).filter(
     ([, value]) => value !== undefined,
   );

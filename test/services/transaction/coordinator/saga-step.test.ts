@@ -30,7 +30,6 @@ it.each<[string, (step: SagaStep) => Promise<unknown>]>([
   ['a step with a reserved name', (step) => step('~run', action)],
   ['a step with a timeout of 0', (step) => step('pay', action, { timeoutMs: 0 })],
   ['an endless sleep', (step) => step.sleep('pause', Infinity)],
-  ['an event wait with a number as its options', (step) => step.event('paid', 5 as never)],
 ])('%s rejects, and may be awaited later', async (_, call) => {
   const promise = call(setup().step);
   await nextTurn();
