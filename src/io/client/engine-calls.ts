@@ -1,9 +1,8 @@
 import { withCallerStack } from '../../base/core/caller-stack.ts';
 import type { Clock } from '../../base/core/clock.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
-import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
-import { asInterruption } from '../../base/core/interruption.ts';
-import { watchTimeout } from '../../base/waiting/index.ts';
+import { OverloadedError, TimeoutError } from '../../base/core/errors.ts';
+import { watchTimeout, Lifetime } from '../../base/waiting/index.ts';
 
 /** Options of {@link EngineCalls}. */
 export interface EngineCallsOptions {
@@ -39,10 +38,11 @@ export const isMaintenance = (signal: AbortSignal | undefined): boolean =>
 export class EngineCalls {
   readonly #options: EngineCallsOptions;
   readonly #inFlight = new Set<(reason: unknown) => void>();
-  #isClosed = false;
+  readonly #lifetime: Lifetime;
 
   constructor(options: EngineCallsOptions) {
     this.#options = options;
+    this.#lifetime = new Lifetime(`the store (${options.engine})`);
   }
 
   /**
@@ -58,7 +58,7 @@ export class EngineCalls {
     timeoutMs = this.#options.timeoutMs,
   ): Promise<Result> {
     const { engine, clock } = this.#options;
-    if (this.#isClosed) throw this.#closedError();
+    this.#lifetime.requireOpen();
     const isFull = this.#inFlight.size >= MAX_IN_FLIGHT && !isMaintenance(callerSignal);
     if (isFull) throw new OverloadedError(`the number of open calls to ${engine}`, MAX_IN_FLIGHT);
     const call = new AbortController();
@@ -84,12 +84,7 @@ export class EngineCalls {
 
   /** Rejects all calls. Closing twice is harmless. */
   close(): void {
-    this.#isClosed = true;
-    const reason = asInterruption(this.#closedError());
-    for (const giveUp of this.#inFlight) giveUp(reason);
-  }
-
-  #closedError(): ClosedError {
-    return new ClosedError(`the store (${this.#options.engine})`);
+    void this.#lifetime.close();
+    for (const giveUp of this.#inFlight) giveUp(this.#lifetime.signal.reason);
   }
 }

@@ -98,14 +98,15 @@ function serverNameOf(url: string): { readonly servername?: string } {
 /** A single connection, from connecting until closed. It never reconnects. */
 export class Connection {
   readonly #client: Promise<Redis>;
-  readonly #closing = new AbortController();
+  /** Its reason is an outage and not a `ClosedError`, because the engine goes on with another connection. */
+  readonly #disconnected = new AbortController();
   #calls = 0;
   #isDraining = false;
 
   /** @param open - gets a signal that aborts when the connection is closed */
   constructor(open: (signal: AbortSignal) => Promise<Redis>) {
     const close = (): void => this.close();
-    this.#client = open(this.#closing.signal);
+    this.#client = open(this.#disconnected.signal);
     this.#client.then((client) => (client.status === 'end' ? close() : client.once('end', close)), close);
   }
 
@@ -122,7 +123,7 @@ export class Connection {
     const send = async (): Promise<Result> => {
       const client = await this.#client;
       signal?.throwIfAborted();
-      this.#closing.signal.throwIfAborted();
+      this.#disconnected.signal.throwIfAborted();
       return action(client);
     };
     this.#calls++;
@@ -145,7 +146,7 @@ export class Connection {
 
   close(): void {
     this.#isDraining = true;
-    this.#closing.abort(unavailableError('Redis', 'the connection was closed', { outcome: 'failed' }));
+    this.#disconnected.abort(unavailableError('Redis', 'the connection was closed', { outcome: 'failed' }));
   }
 }
 

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import { pickOptions } from '../../base/core/options.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
-import { sleepInBackground } from '../../base/waiting/index.ts';
+import { sleepInBackground, Lifetime } from '../../base/waiting/index.ts';
 import { AdaptiveTimeout } from '../client/adaptive-timeout.ts';
 import { EngineCalls } from '../client/engine-calls.ts';
 import { checkServerOptions, type ServerSettings, type ServerOptions } from '../client/settings.ts';
@@ -49,7 +49,7 @@ export class ScriptClient {
   readonly #connections: RedisConnections;
   readonly #calls: EngineCalls;
   readonly #listeners = new Set<(message: string | null) => void>();
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the Redis client');
   readonly #timeout: AdaptiveTimeout;
   #isListening = false;
   #mayEvict = false;
@@ -134,14 +134,14 @@ export class ScriptClient {
   }
 
   close(): void {
-    this.#closed.abort();
+    void this.#lifetime.close();
     this.#listeners.clear();
     this.#calls.close();
     this.#connections.close();
   }
 
   async #keepListening(): Promise<void> {
-    const { signal } = this.#closed;
+    const { signal } = this.#lifetime;
     this.#isListening = true;
     while (this.#listeners.size > 0 && !signal.aborted) {
       this.#connections.listen();

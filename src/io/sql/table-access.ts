@@ -4,9 +4,9 @@
  * are the statements that begin, commit (`end`) and roll back (`undo`) a transaction.
  */
 import { isTemporary } from '../../base/core/error-meaning.ts';
-import { ClosedError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
+import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
 import type { LogOptions } from '../../base/core/report.ts';
-import { unlessAborted, waitAtMost } from '../../base/waiting/index.ts';
+import { unlessAborted, waitAtMost, Lifetime } from '../../base/waiting/index.ts';
 import { hasTable } from './create.ts';
 import type { Database, SqlDialect, TransactionBounds } from './database.ts';
 import { classifySqlError, fullReasonOf, isForbidden, isPermanent, isRefusedLogin } from './errors.ts';
@@ -122,7 +122,7 @@ export class TableAccess<Session> {
    * which only a transaction can turn on.
    */
   #canAutocommit = false;
-  #isClosed = false;
+  readonly #lifetime: Lifetime;
 
   constructor(connections: Connections, tables: Tables<Session>) {
     const { database } = connections;
@@ -130,12 +130,13 @@ export class TableAccess<Session> {
     this.database = withOwnTurns(database);
     this.schema = tables.schema;
     this.#tables = tables;
+    this.#lifetime = new Lifetime(`the engine of the ${tables.what}`);
     this.#bounds = BOUNDS[database.dialect];
   }
 
   /** Creates the tables that are missing, even if that was done before. */
   async createTables(): Promise<void> {
-    this.#checkOpen();
+    this.#lifetime.requireOpen();
     this.#prepared = this.#prepare();
     return this.#runWithTables(
       undefined,
@@ -196,7 +197,7 @@ export class TableAccess<Session> {
     work: Work<Session, Result>,
   ): Promise<Result> {
     const { dialect, clock } = this.database;
-    this.#checkOpen();
+    this.#lifetime.requireOpen();
     if (!this.#hasTables) await this.#findTables(async (text, values = []) => rowsOf(await query(text, [...values])));
     // Create the missing tables on a second connection. The wait is limited, because the user may hold the pool's last
     // connection. SQLite is skipped, because the user's transaction is its only writer.
@@ -209,11 +210,7 @@ export class TableAccess<Session> {
   }
 
   close(): void {
-    this.#isClosed = true;
-  }
-
-  #checkOpen(): void {
-    if (this.#isClosed) throw new ClosedError(`the engine of the ${this.#tables.what}`);
+    void this.#lifetime.close();
   }
 
   #withSession<Result>(
@@ -287,7 +284,7 @@ export class TableAccess<Session> {
     outcomeIfLost: () => Outcome,
     call: () => Promise<Result>,
   ): Promise<Result> {
-    this.#checkOpen();
+    this.#lifetime.requireOpen();
     signal?.throwIfAborted();
     let hasBegun = false;
     try {

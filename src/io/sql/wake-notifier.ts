@@ -6,7 +6,7 @@ import { callListeners } from '../../base/core/call-listener.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { systemRandomId } from '../../base/core/system.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
-import { sleepInBackground, unlessAborted, WakeablePause, withTimeout } from '../../base/waiting/index.ts';
+import { sleepInBackground, unlessAborted, WakeablePause, withTimeout, Lifetime } from '../../base/waiting/index.ts';
 import type { Connections } from './table-access.ts';
 import type { Listen } from './listen.ts';
 import { scopeToCall } from './pool-share.ts';
@@ -50,7 +50,7 @@ export class WakeNotifier {
   #lastBatch: Promise<unknown> | undefined;
   /** Aborted when the last watcher is removed. */
   #watchController = new AbortController();
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the notifier');
   #isChannelWorking = false;
 
   /**
@@ -126,14 +126,14 @@ export class WakeNotifier {
   async close(): Promise<void> {
     this.#watchers.clear();
     this.#watchController.abort();
-    this.#closed.abort();
+    void this.#lifetime.close();
     await this.#sending;
   }
 
   async #send(channel: NotifyChannel): Promise<void> {
     while (this.#unsent.size > 0) {
       await this.#sendBatch(channel);
-      await sleepInBackground(this.#clock, BATCH_DELAY_MS, this.#closed.signal);
+      await sleepInBackground(this.#clock, BATCH_DELAY_MS, this.#lifetime.signal);
     }
     this.#sending = undefined;
   }

@@ -4,7 +4,15 @@ import { asInterruption } from '../../base/core/interruption.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { afterEffects } from '../../base/core/outcome.ts';
 import type { Report } from '../../base/core/report.ts';
-import { checkSignal, holdProcess, linkAbort, onAbort, withAnySignal, observeLease } from '../../base/waiting/index.ts';
+import {
+  checkSignal,
+  holdProcess,
+  linkAbort,
+  onAbort,
+  withAnySignal,
+  observeLease,
+  Lifetime,
+} from '../../base/waiting/index.ts';
 import { closeAfterDrain } from '../../base/waiting/work.ts';
 import type { Outage } from '../../io/client/outage.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
@@ -79,11 +87,12 @@ class EngineStore implements CoordinationStore {
   readonly #ownWrites = new Set<OwnWrites>();
   readonly #internals: StoreInternals;
   readonly #outage: Outage;
-  #closing: Promise<void> | null = null;
-  #isClosed = false;
+  /** Its `stop` is the drain, during which calls still work. */
+  readonly #lifetime: Lifetime;
 
   constructor(engine: StoreEngine, options: StoreOptions) {
     this.#engine = engine;
+    this.#lifetime = new Lifetime(`the store (${engine.name})`);
     this.#internals = StoreInternals.attach(this, options, engine);
     this.#outage = this.#internals.outage;
   }
@@ -135,7 +144,7 @@ class EngineStore implements CoordinationStore {
     this.#sessions.add(session);
     observeLease(clock, opened.ttlMs, () => !session.signal.aborted);
     onAbort(session.signal, () => void this.#removeSessionWhenEnded(session));
-    if (this.#internals.closed.signal.aborted) await session.close();
+    if (this.#lifetime.isClosed) await session.close();
     return session;
   }
 
@@ -306,7 +315,7 @@ class EngineStore implements CoordinationStore {
 
   /** Checks that a call may start, and returns its signal. @throws the signal's reason; ClosedError */
   #checkCall(options: CallOptions): AbortSignal | undefined {
-    if (this.#isClosed) throw new ClosedError(`the store (${this.engine})`);
+    this.#lifetime.requireOpen();
     return checkSignal(options.signal);
   }
 
@@ -314,16 +323,17 @@ class EngineStore implements CoordinationStore {
     const holders = this.#internals.holders;
     holders.exemptCaller();
     beginDrain(this);
-    const closing = closeAfterDrain(null, () => (this.#closing ??= this.#close()));
-    return this.#isClosed ? closing : holders.unblockHandler(this.clock, closing);
+    const closing = closeAfterDrain(null, () => this.#lifetime.stop(() => this.#drainAndClose()));
+    return this.#lifetime.isClosed ? closing : holders.unblockHandler(this.clock, closing);
   }
 
-  async #close(): Promise<void> {
+  async #drainAndClose(): Promise<void> {
     if (needsDrain(this)) await drainStore(this);
-    this.#isClosed = true;
-    this.#internals.closed.abort(new ClosedError(`the store (${this.engine})`));
-    await Promise.all(Array.from(this.#sessions, (session) => session.close()));
-    await this.#engine.close();
+    await this.#lifetime.close(async () => {
+      this.#internals.closed.abort(new ClosedError(`the store (${this.engine})`));
+      await Promise.all(Array.from(this.#sessions, (session) => session.close()));
+      await this.#engine.close();
+    });
   }
 
   [Symbol.asyncDispose](): Promise<void> {

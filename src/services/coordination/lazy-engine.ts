@@ -1,6 +1,6 @@
 /** Implements the option `lazyConnect`, with which a store opens at once and connects to its server on first use. */
-import { ClosedError } from '../../base/core/errors.ts';
-import { unlessAborted, withAnySignal } from '../../base/waiting/index.ts';
+import { asRefusal } from '../../base/core/interruption.ts';
+import { unlessAborted, withAnySignal, Lifetime } from '../../base/waiting/index.ts';
 import type { StoreEngine } from './engine.ts';
 
 /** What a store must know about an engine before it has connected. */
@@ -40,7 +40,7 @@ export function lazyEngine(
   closeEngine?: () => Promise<void>,
 ): StoreEngine {
   const { name, clock, minTtlMs, methods } = outline;
-  const closed = new AbortController();
+  const lifetime = new Lifetime(`the store (${name})`);
   let engine: StoreEngine | undefined;
   let connecting: Promise<unknown> | undefined;
   const untilConnected = (signal: AbortSignal): Promise<unknown> => {
@@ -67,17 +67,15 @@ export function lazyEngine(
     get hasAnswered() {
       return engine !== undefined;
     },
-    async close(): Promise<void> {
-      closed.abort(new ClosedError(`the store (${name})`));
-      if (closeEngine !== undefined) return closeEngine();
-      await Promise.allSettled([connecting]);
-      await engine?.close();
-    },
+    close: () => lifetime.close(closeEngine ?? (() => Promise.allSettled([connecting]).then(() => engine?.close()))),
   };
   for (const [method, position] of Object.entries(SIGNAL_POSITIONS)) {
     const call = async (...args: unknown[]): Promise<unknown> => {
       const signal = position === null ? undefined : (args[position] as AbortSignal | undefined);
-      if (engine === undefined) await withAnySignal([signal, closed.signal], untilConnected);
+      if (engine === undefined)
+        await withAnySignal([signal, lifetime.signal], untilConnected).catch((error: unknown) => {
+          throw error === signal?.reason || !lifetime.isClosed ? error : asRefusal(error); // nothing was sent
+        });
       return (Reflect.get(engine!, method) as typeof call).apply(engine, args);
     };
     if (method in methods) Object.assign(lazy, { [method]: call });

@@ -5,7 +5,14 @@ import { asInterruption } from '../../base/core/interruption.ts';
 import { checkNumber } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import type { Report, ReportOptions } from '../../base/core/report.ts';
-import { backOffMs, onDeadline, waitAtMost, holdProcessUntil, withTimeout } from '../../base/waiting/index.ts';
+import {
+  backOffMs,
+  onDeadline,
+  waitAtMost,
+  holdProcessUntil,
+  withTimeout,
+  Lifetime,
+} from '../../base/waiting/index.ts';
 import { outsideTrace } from '../../io/requests/traced.ts';
 import { markAsMaintenance } from '../../io/client/engine-calls.ts';
 import { throttleReports } from '../../io/client/errors.ts';
@@ -130,7 +137,8 @@ export class RenewingSession implements Session {
   #validUntil = 0;
   #cancelRenewal: Cancel;
   #cancelExpiry: Cancel = () => {};
-  #ending: Promise<void> | null = null;
+  /** Closed once the engine has been asked to end the session. */
+  readonly #lifetime = new Lifetime('the session');
 
   constructor({ session, clock, openedAt, report, random, storeOutage }: RenewingSessionOptions) {
     this.#storeOutage = storeOutage;
@@ -227,13 +235,15 @@ export class RenewingSession implements Session {
   /** Ends the session, with a bounded wait: an unresponsive engine will expire it anyway. */
   #end(): Promise<void> {
     const timeoutOptions = { clock: this.#clock, timeoutMs: END_TIMEOUT_MS, letsProcessExit: true };
-    return (this.#ending ??= waitAtMost(timeoutOptions, this.#session.end().catch(reportUnlessOutage(this.#report))));
+    return this.#lifetime.close(() =>
+      waitAtMost(timeoutOptions, this.#session.end().catch(reportUnlessOutage(this.#report))),
+    );
   }
 
   async close(): Promise<void> {
     const isLost = this.#ended.signal.aborted;
     this.#stop(new ClosedError('the session'));
-    if (!isLost || this.#ending !== null) await holdProcessUntil(this.#clock, this.#end());
+    if (!isLost || this.#lifetime.isClosed) await holdProcessUntil(this.#clock, this.#end());
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,6 +1,7 @@
 import { ClosedError, QuorateError } from '../../base/core/errors.ts';
+import { asRefusal } from '../../base/core/interruption.ts';
 import type { Report } from '../../base/core/report.ts';
-import { after, sleep, holdProcessUntil, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
+import { after, sleep, holdProcessUntil, withAnySignal, withTimeout, Lifetime } from '../../base/waiting/index.ts';
 import { throttleReports } from '../../io/client/errors.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
@@ -43,8 +44,7 @@ import { RemoteLease } from './remote-lease.ts';
 export class LeaseElection implements AsyncDisposable {
   readonly #remote: RemoteLease;
   readonly #contender: Contender;
-  readonly #closing = new AbortController();
-  #closed: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the election');
   readonly #terms: TermLoop<LeaseGrant>;
   /** Resolves when the work of the latest term of `run` has stopped. */
   #stopped = Promise.resolve();
@@ -83,9 +83,9 @@ export class LeaseElection implements AsyncDisposable {
    */
   async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
     const { settings } = this.#remote;
-    const { signal: closing } = this.#closing;
+    const { signal: closing } = this.#lifetime;
     const callerSignal = signalOf('run', options, this.#remote.settings);
-    closing.throwIfAborted();
+    this.#lifetime.requireOpen();
     const terms = this.#terms.run([callerSignal, closing], ({ stop }) => this.#serveTerm(work, stop).then(() => true));
     await holdProcessUntil(settings.clock, terms);
     callerSignal?.throwIfAborted();
@@ -100,7 +100,7 @@ export class LeaseElection implements AsyncDisposable {
    */
   async campaign(options: LockOptions = {}): Promise<Grant> {
     signalOf('campaign', { signal: options.signal });
-    return this.#terms.campaign(options, this.#closing.signal);
+    return this.#terms.campaign(options, this.#lifetime.signal).catch(this.#rethrowAsRefusal);
   }
 
   /**
@@ -126,9 +126,11 @@ export class LeaseElection implements AsyncDisposable {
    * be skipped. Rejects when the signal aborts or the election closes. Needs only the RBAC verb `get`.
    */
   async *observe(options?: CallOptions): AsyncGenerator<LeaseHolder | null, never, undefined> {
-    const signals = [signalOf('observe', options, this.#remote.settings), this.#closing.signal];
+    const signals = [signalOf('observe', options, this.#remote.settings), this.#lifetime.signal];
     for (let last: LeaseHolder | null | undefined; ;) {
-      yield (last = await withAnySignal(signals, (signal) => this.#nextLeader(last, signal)));
+      yield (last = await withAnySignal(signals, (signal) => this.#nextLeader(last, signal)).catch(
+        this.#rethrowAsRefusal,
+      ));
     }
   }
 
@@ -137,15 +139,20 @@ export class LeaseElection implements AsyncDisposable {
    * is harmless.
    */
   close(): Promise<void> {
-    const reason = new ClosedError('the election');
-    this.#closing.abort(reason);
-    return (this.#closed ??= this.#stepDown(reason).catch(this.#remote.settings.report));
+    return this.#lifetime.close(() =>
+      this.#stepDown(new ClosedError('the election')).catch(this.#remote.settings.report),
+    );
   }
 
   /** The same as {@link LeaseElection.close}. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
+
+  /** A wait that `close` has ended has had no effect: a Lease that it may have taken is released. */
+  readonly #rethrowAsRefusal = (error: unknown): never => {
+    throw error === this.#lifetime.signal.reason ? asRefusal(error) : error;
+  };
 
   async #stepDown(reason: ClosedError): Promise<void> {
     const { clock, ttlMs } = this.#remote.settings;
@@ -164,7 +171,7 @@ export class LeaseElection implements AsyncDisposable {
   async #serveTerm(work: (grant: Grant) => unknown, stop: AbortSignal): Promise<void> {
     let grant: LeaseGrant;
     try {
-      grant = await this.#terms.campaign({ signal: stop }, this.#closing.signal);
+      grant = await this.#terms.campaign({ signal: stop }, this.#lifetime.signal);
     } catch (error) {
       if (!stop.aborted) throw error;
       return this.#contender.settled();

@@ -1,6 +1,6 @@
-import { ClosedError, isQuorateError, OverloadedError } from '../../base/core/errors.ts';
+import { isQuorateError, OverloadedError } from '../../base/core/errors.ts';
 import { reporter, warn, type Report, type ReportOptions } from '../../base/core/report.ts';
-import { PendingCalls, holdProcessUntil } from '../../base/waiting/index.ts';
+import { PendingCalls, holdProcessUntil, Lifetime } from '../../base/waiting/index.ts';
 import type { Sample } from './observation.ts';
 import type { RouterSettings } from './options.ts';
 import { Poller } from './poller.ts';
@@ -34,7 +34,7 @@ export class Cluster {
    * that the server accepts writes, but no primary could be determined.
    */
   #reportedProblems: Map<string, ServerProblem['kind'] | 'disputed'> | undefined;
-  readonly #closing = new AbortController();
+  readonly #lifetime = new Lifetime('the replica router');
 
   constructor(settings: RouterSettings, { onError, log }: ReportOptions) {
     const { servers, monitors, replicaOnly, clock, pollMs, waitMs, pollTimeoutMs } = settings;
@@ -78,7 +78,7 @@ export class Cluster {
     // Poll the primary once more, so that its sample is the newest. A replica whose position is ahead of that sample
     // must have a different history.
     if (this.topology.primary !== undefined) await this.sample(this.topology.primary.name);
-    for (const poller of pollers) void poller.run(this.#closing.signal);
+    for (const poller of pollers) void poller.run(this.#lifetime.signal);
     const servers = [...this.topology.servers.values()];
     if (servers.some(isSlow))
       await this.route({ startedAt: clock.now(), seen: EMPTY_HISTORY, maxAgeMs: undefined }, timeoutMs);
@@ -121,20 +121,20 @@ export class Cluster {
 
   /** Marks a server as unavailable until it answers a poll. */
   fail(name: string, error: unknown): void {
-    if (!this.#closing.signal.aborted) this.running.get(name)!.recordFailure(error);
+    if (!this.#lifetime.isClosed) this.running.get(name)!.recordFailure(error);
     this.topology.fail(name, error);
     this.#onTopologyChange();
   }
 
   close(): void {
-    this.#closing.abort();
+    void this.#lifetime.close();
     this.#reportedProblems = undefined;
     for (const running of this.running.values()) running.stopWatching();
     this.waiting.check();
   }
 
   #choose(request: RouteRequest, waitsForReplica: boolean): Route | undefined {
-    if (this.#closing.signal.aborted) throw new ClosedError('the replica router');
+    this.#lifetime.requireOpen();
     return this.routing.choose(request, waitsForReplica);
   }
 

@@ -1,9 +1,10 @@
 import { meaningOf } from '../../base/core/error-meaning.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { asRefusal } from '../../base/core/interruption.ts';
 import { checkLiveList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import type { Transport } from '../../base/core/transport.ts';
-import { backOffMs, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
+import { backOffMs, withAnySignal, withTimeout, Lifetime } from '../../base/waiting/index.ts';
 import { MemberAddresses } from '../../io/driver/member-addresses.ts';
 import { decodeOutput, decodeValue, encodeOutput, encodeValue, messagePack } from '../../traffic/rpc/codecs.ts';
 import type { CheckedOutputOf, InputOf, Methods, ServiceDefinition } from '../../traffic/rpc/contract.ts';
@@ -58,7 +59,7 @@ export class ShardClient implements AsyncDisposable {
   readonly #id: string;
   readonly #endpoint: Endpoint;
   readonly #settings: ClientSettings;
-  readonly #closing = new AbortController();
+  readonly #lifetime = new Lifetime('the shard client');
   /** For each shard, the owner that was called last, and the controller that ends the calls to it. */
   readonly #called = new Map<number, { readonly token: ShardOwner['token']; readonly lost: AbortController }>();
   readonly #statuses: ReturnType<Shards['watch']>;
@@ -104,10 +105,11 @@ export class ShardClient implements AsyncDisposable {
    * Closes the client, and rejects the calls that wait for an owner. The `Shards` object stays open. Closing twice is
    * harmless.
    */
-  async close(): Promise<void> {
-    this.#closing.abort(new ClosedError('the shard client'));
-    await this.#statuses.return?.();
-    await this.#endpoint.removeClient(this);
+  close(): Promise<void> {
+    return this.#lifetime.close(async () => {
+      await this.#statuses.return?.();
+      await this.#endpoint.removeClient(this);
+    });
   }
 
   /** The same as {@link ShardClient.close}. */
@@ -147,14 +149,16 @@ export class ShardClient implements AsyncDisposable {
     const deadline = shards.clock.now() + call.timeoutMs;
     const remainingMs = (): number => deadline - shards.clock.now();
     const wait = <Found>(check: () => Found | undefined, ms: number): Promise<Found | undefined> =>
-      withAnySignal([call.signal, this.#closing.signal], (signal) =>
+      withAnySignal([call.signal, this.#lifetime.signal], (signal) =>
         shards.waiters.until(check, { timeoutMs: Math.max(0, Math.min(ms, remainingMs())), signal }),
-      );
+      ).catch((error: unknown) => {
+        throw error === call.signal?.reason ? error : asRefusal(error); // no attempt is in flight
+      });
     /** How many attempts may have had an effect. */
     let uncertainAttempts = 0;
     try {
       for (let failures = 1; ; failures++) {
-        this.#closing.signal.throwIfAborted();
+        this.#lifetime.requireOpen();
         const owner = await wait(() => shards.currentOwner(shard), Infinity);
         if (owner === undefined) throw shards.noOwnerError(shard, call.timeoutMs);
         try {

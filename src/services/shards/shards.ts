@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { checkHandler } from '../../base/core/callback-results.ts';
 import { markCallResult } from '../../base/core/outcome.ts';
@@ -13,6 +13,7 @@ import {
   retryForever,
   holdProcessUntil,
   withTimeout,
+  Lifetime,
 } from '../../base/waiting/index.ts';
 import { addWork } from '../../base/waiting/work.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
@@ -195,7 +196,7 @@ export class Shards implements AsyncDisposable {
   readonly #settings: MembershipSettings;
   readonly #address: string | null;
   readonly #feeds = new Set<Feed<ShardsStatus>>();
-  readonly #closing = new AbortController();
+  readonly #lifetime: Lifetime;
   readonly #running: Promise<void>;
   /** This process's membership during its current store session. */
   #membership: SessionMembership | undefined;
@@ -209,6 +210,7 @@ export class Shards implements AsyncDisposable {
     this.random = internalsOf(settings.store).random;
     this.waiters = new Waiters(settings.clock, `the shards ${settings.name}`);
     this.#address = address;
+    this.#lifetime = new Lifetime(`the shard set ${settings.name}`);
     this.#settings = { ...settings, changed: () => this.#notifyChange() };
     const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
       await handlersEnded;
@@ -288,7 +290,7 @@ export class Shards implements AsyncDisposable {
       signal: signalOf('watch', options, this.#settings.logging),
     });
     this.#feeds.add(feed);
-    if (this.waiters.isClosed) feed.end();
+    if (this.waiters.lifetime.isClosed) feed.end();
     return feed;
   }
 
@@ -296,10 +298,11 @@ export class Shards implements AsyncDisposable {
    * Hands all shards of this process over to other processes. Each shard is released when its work has ended, or after
    * `drainMs`. Closing twice is harmless.
    */
-  async close(): Promise<void> {
-    this.#closing.abort(new ClosedError(`the shard set ${this.#settings.name}`));
-    await this.#membership?.leave();
-    await this.#running;
+  close(): Promise<void> {
+    return this.#lifetime.close(async () => {
+      await this.#membership?.leave();
+      await this.#running;
+    });
   }
 
   /** The same as {@link Shards.close}. */
@@ -346,7 +349,7 @@ export class Shards implements AsyncDisposable {
 
   async #run(ttlMs: number | null): Promise<void> {
     const { store, clock, report, changed } = this.#settings;
-    const { signal } = this.#closing;
+    const { signal } = this.#lifetime;
     const serve = (): Promise<void> =>
       ttlMs === null ? followStore(this.#settings, signal, changed) : this.#serve(ttlMs);
     try {
@@ -364,7 +367,7 @@ export class Shards implements AsyncDisposable {
   /** Runs this process's membership for the lifetime of one store session. */
   async #serve(ttlMs: number): Promise<void> {
     const { store, report } = this.#settings;
-    const { signal } = this.#closing;
+    const { signal } = this.#lifetime;
     await agreeOnLayout(store, this.#settings, { signal }); // the store may have lost its data
     const session = await store.openSession({ ttlMs, signal, onError: report });
     if (signal.aborted) return session.close();

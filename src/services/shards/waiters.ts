@@ -1,17 +1,18 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { ClosedError, OverloadedError } from '../../base/core/errors.ts';
-import { PendingCalls, type WaitLimit } from '../../base/waiting/index.ts';
+import { PendingCalls, type WaitLimit, Lifetime } from '../../base/waiting/index.ts';
 
 const MAX_WAITING = 10_000;
 
 /** The calls that wait for a shard to get an owner, or for its owner to change. */
 export class Waiters {
-  isClosed = false;
+  readonly lifetime: Lifetime;
   readonly #clock: Clock;
   readonly #description: string;
   readonly #calls = new PendingCalls();
 
   constructor(clock: Clock, description: string) {
+    this.lifetime = new Lifetime(description);
     this.#clock = clock;
     this.#description = description;
   }
@@ -23,7 +24,7 @@ export class Waiters {
    * @throws OverloadedError; ClosedError
    */
   async until<Found>(check: () => Found | undefined, limit: Omit<WaitLimit, 'clock'>): Promise<Found | undefined> {
-    if (this.isClosed) throw new ClosedError(this.#description);
+    this.lifetime.requireOpen();
     const immediate = check();
     if (immediate !== undefined) return immediate;
     if (this.#calls.size >= MAX_WAITING)
@@ -36,7 +37,7 @@ export class Waiters {
   }
 
   close(): void {
-    this.isClosed = true;
+    void this.lifetime.close();
     this.#calls.rejectAll(new ClosedError(this.#description));
   }
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import type { Report } from '../../../base/core/report.ts';
-import { Deadlines, retryForever, onLeaseSkip } from '../../../base/waiting/index.ts';
+import { Deadlines, retryForever, onLeaseSkip, Lifetime } from '../../../base/waiting/index.ts';
 import { throttleReports } from '../../../io/client/errors.ts';
 import { NotLeaderError } from '../../../replication/log/log-errors.ts';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.ts';
@@ -44,7 +44,7 @@ export class LeaseKeeper {
   /** The sequence number of the newest tracked lease. */
   #lastLease = 0;
   #isExpiring = false;
-  readonly #shutdown = new AbortController();
+  readonly #lifetime = new Lifetime('the lease keeper');
   /** Incremented on each leader change, to invalidate work that started earlier. */
   #generation = 0;
   /** Resolves once this member has an epoch or is not the leader. */
@@ -69,7 +69,7 @@ export class LeaseKeeper {
 
   get #isLeader(): boolean {
     const { id, leader } = this.#replica.node.status();
-    return leader === id && !this.#shutdown.signal.aborted;
+    return leader === id && !this.#lifetime.isClosed;
   }
 
   async #leaderChanged(): Promise<void> {
@@ -87,7 +87,7 @@ export class LeaseKeeper {
   /** Repeats an attempt until it succeeds, or the member is closed. */
   async #retry(attempt: () => Promise<void>): Promise<void> {
     const { clock, random, report } = this.#options;
-    const options = { ...BACKOFF, clock, random, signal: this.#shutdown.signal };
+    const options = { ...BACKOFF, clock, random, signal: this.#lifetime.signal };
     await retryForever(options, attempt, throttleReports(clock, report)).catch(() => this.#reset());
   }
 
@@ -190,7 +190,7 @@ export class LeaseKeeper {
 
   /** Stops expiring leases. The next leader takes over. */
   close(): void {
-    this.#shutdown.abort();
+    void this.#lifetime.close();
     this.#generation++;
     this.#reset();
   }

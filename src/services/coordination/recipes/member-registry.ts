@@ -1,6 +1,7 @@
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { EndpointSource } from '../../../traffic/members/member-source.ts';
 import { sharedWeakMap } from '../../../base/core/copies.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { followMembership } from '../../../replication/membership/endpoints.ts';
 import type { Membership } from '../../../replication/membership/membership.ts';
@@ -135,7 +136,7 @@ class MemberRegistration implements ServiceRegistration {
   readonly #service: string;
   readonly #key: string;
   #instance: RegisteredInstance;
-  #closing: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the registration');
 
   constructor(membership: Membership, service: string, instance: RegisteredInstance) {
     const prefix = prefixOf(service);
@@ -155,7 +156,7 @@ class MemberRegistration implements ServiceRegistration {
 
   get isRegistered(): boolean {
     return (
-      this.#closing === null && !this.#membership.ended.aborted && this.#membership.status().self.state === 'alive'
+      !this.#lifetime.isClosed && !this.#membership.ended.aborted && this.#membership.status().self.state === 'alive'
     );
   }
 
@@ -169,7 +170,7 @@ class MemberRegistration implements ServiceRegistration {
 
   async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
     signalOf('update', options);
-    if (this.#closing !== null) throw new ClosedError('the registration');
+    this.#lifetime.requireOpen();
     const instance = checkOwnInstance({ ...this.#instance, ...changes });
     let published: Promise<void>;
     try {
@@ -182,7 +183,7 @@ class MemberRegistration implements ServiceRegistration {
   }
 
   deregister(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {

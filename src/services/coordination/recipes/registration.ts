@@ -1,6 +1,6 @@
 import { PeerWaits } from '../../../traffic/members/peer-waits.ts';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { asInterruption, throwIfInterrupted } from '../../../base/core/interruption.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { throwIfInterrupted } from '../../../base/core/interruption.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import type { LogOptions, Report } from '../../../base/core/report.ts';
 import {
@@ -11,6 +11,7 @@ import {
   unlessAborted,
   holdProcessUntil,
   withAnySignal,
+  Lifetime,
 } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { reportUnlessOutage } from '../background.ts';
@@ -41,6 +42,7 @@ interface RegistrationOptions extends LogOptions {
 export class Registration implements AsyncDisposable {
   readonly #store: CoordinationStore;
   readonly #options: RegistrationOptions;
+  /** Aborts when the instance deregisters, the store closes, or the caller gives up on registering. */
   readonly #shutdown = new AbortController();
   /** Resolves when the instance or its stored state changes. */
   #nextChange = Promise.withResolvers<void>();
@@ -51,7 +53,7 @@ export class Registration implements AsyncDisposable {
   #drainingSince: number | null = null;
   /** A dedicated session, so that closing it leaves no key behind, even from a delayed write. */
   #session: Session | null = null;
-  #closing: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the registration');
 
   private constructor(store: CoordinationStore, instance: RegisteredInstance, options: RegistrationOptions) {
     this.#store = store;
@@ -208,11 +210,11 @@ export class Registration implements AsyncDisposable {
    * change notifications, so that clients can tell it from a crash.
    */
   deregister(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {
-    this.#shutdown.abort(asInterruption(new ClosedError('the registration')));
+    this.#shutdown.abort(this.#lifetime.signal.reason);
     const session = this.#session;
     if (session === null) return;
     if (this.isRegistered && this.#drainingSince === null) await this.#markDraining(session);

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { retryForever } from '../../../base/waiting/index.ts';
+import { retryForever, Lifetime } from '../../../base/waiting/index.ts';
 import type { CommitCommand } from './protocol.ts';
 
 /** Passes the result of a call to the state machine of the commit protocol. */
@@ -19,7 +19,7 @@ export function wrapError(description: string, cause: unknown): Error {
 /** Retries calls in the background after any error, until they succeed or the node closes. */
 export class BackgroundRetries {
   readonly #clock: Clock;
-  readonly #closing = new AbortController();
+  readonly #lifetime = new Lifetime('the node');
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -35,7 +35,7 @@ export class BackgroundRetries {
     call: () => Promise<void>,
     onFailure: (error: Error, attempts: number) => void,
   ): Promise<void> {
-    const { signal } = this.#closing;
+    const { signal } = this.#lifetime;
     let attempts = 0;
     const attempt = async (): Promise<void> => {
       try {
@@ -51,6 +51,6 @@ export class BackgroundRetries {
 
   /** Stops all retries. A call in flight runs to completion, but its result is ignored. */
   close(): void {
-    this.#closing.abort();
+    void this.#lifetime.close();
   }
 }

@@ -7,7 +7,7 @@ import type { Cancel } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { checkSignal, holdProcessUntil, unlessAborted, observeLease } from '../../../base/waiting/index.ts';
+import { checkSignal, holdProcessUntil, unlessAborted, observeLease, Lifetime } from '../../../base/waiting/index.ts';
 import { StoreCalls } from '../../../base/waiting/store-calls.ts';
 import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting/work.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';
@@ -82,7 +82,7 @@ export class Coordinator implements AsyncDisposable {
   readonly #calls: StoreCalls;
   #sendCount = 0;
   #isDraining = false;
-  #isClosing = false;
+  readonly #lifetime = new Lifetime('the coordinator');
   readonly #schedule: PollSchedule;
   readonly #results: ResultReader;
   readonly #wakes: WakeChannel;
@@ -116,7 +116,7 @@ export class Coordinator implements AsyncDisposable {
     this.#wakes = wakeChannelOf(store);
     const hasClaims = (): boolean => this.#runs.size + this.#creations.size + this.#reservedSlots > 0;
     observeLease(clock, settings.leaseMs + settings.pollMs, hasClaims);
-    const isBusy = (): boolean => !this.#isClosing && this.#runs.size + this.#creations.size > 0;
+    const isBusy = (): boolean => !this.#lifetime.isClosed && this.#runs.size + this.#creations.size > 0;
     const release = addWork({ kind: 'background', owner: this, isBusy, drain: (ended) => this.#drain(ended) });
     holdProcessUntil(clock, this.#calls.track(outsideTrace(() => this.#pollLoop()))).then(release, release);
   }
@@ -129,7 +129,7 @@ export class Coordinator implements AsyncDisposable {
    * @throws ClosedError; InvalidOptionError
    */
   work(sagas: readonly AnySaga[]): SagaWorker {
-    this.#requireOpen();
+    this.#lifetime.requireOpen();
     const added = checkSagas(sagas).map((definition) => ({ definition }));
     this.#sagas.add(added);
     this.#listen();
@@ -209,19 +209,15 @@ export class Coordinator implements AsyncDisposable {
   }
 
   #toStartRequest(definition: AnySaga, id: string, input: unknown): StartRequest {
-    this.#requireOpen();
+    this.#lifetime.requireOpen();
     if (!isSaga(definition)) throw new InvalidOptionError('the transaction', definition, 'created by saga()');
     const name = storedName(definition.name, definition.options.version);
     return { id, name, input: encodeInput(input) };
   }
 
-  #requireOpen(): void {
-    if (this.#isClosing) throw new ClosedError('the coordinator');
-  }
-
   /** Stores a new transaction, and runs it here if there is capacity. Calls `onStored` before the run starts. */
   async #begin(definition: AnySaga, request: StartRequest, trace?: string, onStored?: () => void): Promise<void> {
-    this.#requireOpen();
+    this.#lifetime.requireOpen();
     const { store, leaseMs } = this.#options;
     const saga = this.#sagas.byName.get(request.name);
     const hasFreeSlot = saga !== undefined && this.#freeSlots > 0;
@@ -249,7 +245,7 @@ export class Coordinator implements AsyncDisposable {
     signal?: AbortSignal,
     trace?: string,
   ): Promise<unknown> {
-    this.#requireOpen();
+    this.#lifetime.requireOpen();
     const { id } = request;
     const transaction = { ...request, owner: this.#coordinatorId, dueInMs: this.#options.leaseMs };
     const creation = new DeferredCreation(transaction, store);
@@ -275,7 +271,7 @@ export class Coordinator implements AsyncDisposable {
    * @throws the same errors as {@link run}; QuorateError with code `unknown-transaction` if no transaction has this id
    */
   async result(id: string, options?: WaitOptions): Promise<unknown> {
-    this.#requireOpen();
+    this.#lifetime.requireOpen();
     return this.#wait('result', options, async (signal) => {
       const record = await this.#options.store.get(id);
       if (record === null) throw unknownTransaction(id);
@@ -288,7 +284,7 @@ export class Coordinator implements AsyncDisposable {
 
   /** @internal Lets metrics poll the store with this clock until the coordinator closes. */
   get lifetime(): Pick<CoordinatorSettings, 'clock'> & { readonly isClosed: boolean } {
-    return { clock: this.#options.clock, isClosed: this.#isClosing };
+    return { clock: this.#options.clock, isClosed: this.#lifetime.isClosed };
   }
 
   /**
@@ -303,7 +299,7 @@ export class Coordinator implements AsyncDisposable {
    * @throws ClosedError; InvalidOptionError; what the store throws
    */
   async send(id: string, name: string, value?: unknown, options: SendEventOptions = {}): Promise<boolean> {
-    this.#requireOpen();
+    this.#lifetime.requireOpen();
     checkStepName(name, 'an event');
     const { clock } = this.#options;
     const { id: eventId } = checkOptionKeys('send', options, 'id', this.#options);
@@ -344,17 +340,16 @@ export class Coordinator implements AsyncDisposable {
     await drainBackground(this.#options.clock, handlersEnded, { finish, close: () => this.#close() });
   }
 
-  async #close(): Promise<void> {
-    if (!this.#isClosing) {
-      this.#isClosing = true;
+  #close(): Promise<void> {
+    return this.#lifetime.close(() => {
       for (const { run } of this.#runs.values()) run.stop();
       // Each run that ends shows that the store still answers.
       for (const { ended } of this.#runs.values()) this.#calls.track(ended).catch(() => {});
       this.#waiters.close(new ClosedError('the coordinator', { outcome: 'unknown' }));
       this.#stopListening?.();
       this.#schedule.interrupt();
-    }
-    await holdProcessUntil(this.#options.clock, this.#calls.close());
+      return holdProcessUntil(this.#options.clock, this.#calls.close());
+    });
   }
 
   /** Closes the coordinator, for `await using`. */
@@ -365,7 +360,7 @@ export class Coordinator implements AsyncDisposable {
   async #pollLoop(): Promise<void> {
     const { clock } = this.#options;
     const leaseRenewer = new SagaLeaseRenewer(this.#options, this.#coordinatorId, this.#runs);
-    while (!this.#isClosing || (this.#runs.size > 0 && !this.#calls.abandoned.aborted)) {
+    while (!this.#lifetime.isClosed || (this.#runs.size > 0 && !this.#calls.abandoned.aborted)) {
       this.#schedule.beginPoll();
       try {
         await leaseRenewer.runPoll(() => this.#poll(), this.#onStoreError);
@@ -375,7 +370,7 @@ export class Coordinator implements AsyncDisposable {
         this.#schedule.backOff();
       }
       do await this.#schedule.wait();
-      while (!this.#isClosing && !this.#schedule.isDue);
+      while (!this.#lifetime.isClosed && !this.#schedule.isDue);
     }
     await flushWakes(this.#options.store, clock);
   }
@@ -385,7 +380,7 @@ export class Coordinator implements AsyncDisposable {
    * process that only starts sagas does not need.
    */
   #listen(): void {
-    if (!this.#isClosing)
+    if (!this.#lifetime.isClosed)
       this.#stopListening ??= outsideTrace(() => this.#wakes.watchAll((wake) => this.#onWake(wake)));
   }
 
@@ -405,7 +400,7 @@ export class Coordinator implements AsyncDisposable {
 
   readonly #onStoreError = (error: unknown): void => {
     // During shutdown, the application may close the store while the last poll is still running.
-    if (this.#isClosing && isQuorateError(error, 'closed')) return;
+    if (this.#lifetime.isClosed && isQuorateError(error, 'closed')) return;
     // A closed store, such as that of a failed member, never reports another result.
     if (isQuorateError(error, 'closed')) {
       const closed = new ClosedError('the store of transactions', { outcome: 'unknown', cause: error });
@@ -420,7 +415,7 @@ export class Coordinator implements AsyncDisposable {
   async #poll(): Promise<void> {
     const { store, clock, leaseMs } = this.#options;
     const now = clock.now();
-    if (this.#isClosing || (this.#isDraining && this.#waiters.size === 0)) return;
+    if (this.#lifetime.isClosed || (this.#isDraining && this.#waiters.size === 0)) return;
     const limit = Math.min(this.#freeSlots, BATCH_SIZE);
     const { byName } = this.#sagas;
     const names = [...byName.keys()];
@@ -455,7 +450,7 @@ export class Coordinator implements AsyncDisposable {
     // must end first.
     const earlier = this.#runs.get(id);
     earlier?.run.stop();
-    if (this.#isClosing || !this.#sagas.has(saga)) run.stop();
+    if (this.#lifetime.isClosed || !this.#sagas.has(saga)) run.stop();
     const running = earlier?.ended.then(() => run.run(trace)) ?? run.run(trace);
     const ended = running.then((outcome) => {
       if (this.#runs.get(id)?.run === run) this.#runs.delete(id);
@@ -489,7 +484,7 @@ export class Coordinator implements AsyncDisposable {
     if (outcome.type === 'failed' && this.#storeProblem === null)
       report.write(id, `the progress of transaction ${id} was not stored: ${reasonOf(outcome.error)}`, outcome.error);
     this.#pollIfSlotsFree();
-    if (this.#isClosing && this.#runs.size === 0) this.#schedule.pollAt(clock.now());
+    if (this.#lifetime.isClosed && this.#runs.size === 0) this.#schedule.pollAt(clock.now());
   }
 
   #pollIfSlotsFree(): void {

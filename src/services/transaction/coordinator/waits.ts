@@ -1,7 +1,7 @@
 /** Implements `step.sleep`, `step.event`, `step.select` and `step.closeInbox` for a running saga. */
 import type { Cancel } from '../../../base/core/clock.ts';
 import { TimeoutError } from '../../../base/core/errors.ts';
-import { onDeadline, sleepInBackground } from '../../../base/waiting/index.ts';
+import { onDeadline, sleepInBackground, Lifetime } from '../../../base/waiting/index.ts';
 import { BEGIN } from '../records.ts';
 import { childRecordNames, MAX_AWAITED_RECORDS } from './children.ts';
 import { withSlot, eventRecordName, timesOut, type QueuedEvent } from './events.ts';
@@ -48,7 +48,7 @@ export class Waits {
   #stepsNeedCheck = false;
   #isCheckingSteps = false;
   #isChecking = false;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the waits of the saga');
   #cancelTimer: Cancel | undefined;
 
   constructor(ledger: SagaLedger, settings: CoordinatorSettings, host: WaitsHost) {
@@ -137,7 +137,7 @@ export class Waits {
   /** Begins a wait, or continues it with its stored deadline. @throws ClaimLostError; NotCommittedError */
   async begin(wait: WaitCall, beginRecord: StepBeginRecord): Promise<void> {
     const { type, name, ms, events, maxAgeMs = Infinity, step } = wait;
-    if (this.#isClosed) return;
+    if (this.#lifetime.isClosed) return;
     this.#hasAwaitedEvent ||= type !== 'sleep';
     const ledger = this.#ledger;
     let stored = ledger.history.beginRecordOf(step.label)?.wait;
@@ -212,7 +212,7 @@ export class Waits {
   }
 
   #updateSteps(): void {
-    if (this.#isClosed) return;
+    if (this.#lifetime.isClosed) return;
     this.#cancelSteps();
     for (const step of this.paused.parents) if (this.inbox.childEnding(step.label)) this.paused.resume(step);
   }
@@ -260,7 +260,7 @@ export class Waits {
       else await (isPoll ? this.#refreshIfStored(this.#waitRecordNames) : this.#refresh());
       first = this.#firstEnded(isKnown ? -Infinity : ageMs);
     }
-    if (this.#isClosed) return;
+    if (this.#lifetime.isClosed) return;
     this.#isChecking = false;
     if (first !== undefined) return this.#end(first);
     this.#cancelTimer = onDeadline(this.#settings.clock, this.dueInMs, this.notify);
@@ -308,7 +308,7 @@ export class Waits {
   }
 
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     this.paused.close();
     this.#cancelTimer?.();
   }

@@ -1,4 +1,5 @@
 import type { Clock } from '../../../base/core/clock.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { drainBackground } from '../../../base/waiting/work.ts';
 import { storedName } from '../records.ts';
 import type { AnySaga } from './saga.ts';
@@ -20,8 +21,8 @@ interface Running {
 
 /** @param withdraw - stops taking the worker's transactions, and returns the running ones */
 export function createWorker(clock: Clock, withdraw: () => readonly Running[]): SagaWorker {
-  let closing: Promise<void> | undefined;
-  const close = (): Promise<void> => (closing ??= drainRuns(clock, withdraw()));
+  const lifetime = new Lifetime('the worker');
+  const close = (): Promise<void> => lifetime.close(() => drainRuns(clock, withdraw()));
   return { close, [Symbol.asyncDispose]: close };
 }
 

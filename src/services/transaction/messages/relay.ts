@@ -15,6 +15,7 @@ import {
   waitAtMost,
   WakeablePause,
   observeLease,
+  Lifetime,
 } from '../../../base/waiting/index.ts';
 import { Batch } from '../../../base/waiting/batch.ts';
 import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.ts';
@@ -146,7 +147,7 @@ export class Relay implements AsyncDisposable {
   /** Whether there may be more messages than were read. */
   #hasMore = true;
   readonly #wakeUp: WakeablePause;
-  readonly #closing = new AbortController();
+  readonly #lifetime = new Lifetime('the relay');
   readonly #databaseCalls: StoreCalls;
   #idleWaiters: (() => void)[] = [];
   readonly #end: Promise<void>;
@@ -194,7 +195,7 @@ export class Relay implements AsyncDisposable {
       objection: (relays, hasJoined) => work.rivals?.objection(relays, hasJoined),
     });
     this.#finishBatch = new Batch(BATCH_SIZE, (messages) => this.#write(() => work.finish(messages)));
-    const isBusy = (): boolean => !this.#closing.signal.aborted && this.#groups.size > 0;
+    const isBusy = (): boolean => !this.#lifetime.isClosed && this.#groups.size > 0;
     this.#end = outsideTrace(() => this.#run()).finally(
       addWork({ kind: 'background', isBusy, drain: (ended) => this.#drain(ended) }),
     );
@@ -206,7 +207,7 @@ export class Relay implements AsyncDisposable {
   /** Returns the relay's current activity and counters. This makes no request. */
   status(): RelayStatus {
     if (this.#hasEnded) return { state: 'closed', ...this.#counts, problems: [] };
-    const state = this.#closing.signal.aborted ? 'draining' : 'sending';
+    const state = this.#lifetime.isClosed ? 'draining' : 'sending';
     return { state, ...this.#counts, problems: [...new Set(this.#problems.values())] };
   }
 
@@ -215,7 +216,7 @@ export class Relay implements AsyncDisposable {
    * not count.
    */
   idle(): Promise<void> {
-    if (this.#closing.signal.aborted) return this.#end;
+    if (this.#lifetime.isClosed) return this.#end;
     return new Promise((resolve) => {
       this.#idleWaiters.push(resolve);
       this.wake();
@@ -226,10 +227,11 @@ export class Relay implements AsyncDisposable {
    * Stops sending, waits for sends in progress, and lets other relays take over at once. Gives up on a database that
    * is silent for 9 s.
    */
-  async close(): Promise<void> {
-    this.#closing.abort();
-    void this.#databaseCalls.close();
-    await this.#end;
+  close(): Promise<void> {
+    return this.#lifetime.close(() => {
+      void this.#databaseCalls.close();
+      return this.#end;
+    });
   }
 
   /** Closes the relay, for `await using`. */
@@ -247,9 +249,9 @@ export class Relay implements AsyncDisposable {
 
   async #run(): Promise<void> {
     const release = holdProcess(this.#clock);
-    const end = this.#work.start?.(this.#closing.signal);
+    const end = this.#work.start?.(this.#lifetime.signal);
     this.#table.listeners.add(this.wake);
-    while (!this.#closing.signal.aborted) {
+    while (!this.#lifetime.isClosed) {
       const idleWaiters = this.#idleWaiters.splice(0);
       let delayMs = this.#pollMs;
       const isIdle = await this.#awaitDatabase('poll', this.#poll()).catch((error: unknown) => {
@@ -258,7 +260,7 @@ export class Relay implements AsyncDisposable {
       });
       if (isIdle) for (const resolve of idleWaiters) resolve();
       else this.#idleWaiters.push(...idleWaiters);
-      await this.#wakeUp.wait(delayMs, this.#closing.signal);
+      await this.#wakeUp.wait(delayMs, this.#lifetime.signal);
     }
     this.#table.listeners.delete(this.wake);
     const report = (error: unknown): void => this.#reportProblem('poll', error);
@@ -288,7 +290,7 @@ export class Relay implements AsyncDisposable {
         return answered.result;
       }
       const error = new TimeoutError(`a statement on ${this.#table.name} or ${this.#table.leases}`, this.#ttlMs);
-      if (this.#closing.signal.aborted) throw error;
+      if (this.#lifetime.isClosed) throw error;
       this.#reportProblem(activity, error);
     }
   }
@@ -385,7 +387,7 @@ export class Relay implements AsyncDisposable {
     const until = startedAt + TIME_SLICE_MS;
     do {
       const message = messages.shift()!;
-      const maySend = !this.#closing.signal.aborted && this.#leases.has(rangeOf(key));
+      const maySend = !this.#lifetime.isClosed && this.#leases.has(rangeOf(key));
       if (maySend && (await this.#send(message, group))) finished.push(this.#finishBatch.add(message));
       else messages.length = 0;
     } while (messages.length > 0 && (this.#clock.now() < until || !this.#scheduler.hasHealthyBacklog));
@@ -396,7 +398,7 @@ export class Relay implements AsyncDisposable {
     this.#startQueuedGroups();
     const mayHaveMissed =
       this.#hasMore || group.isSuspect || this.#readCount > readNumber || this.#idleWaiters.length > 0;
-    if (mayHaveMissed || this.#closing.signal.aborted) this.wake();
+    if (mayHaveMissed || this.#lifetime.isClosed) this.wake();
   }
 
   /** Sends one message, or reschedules it. Returns whether it was sent, so that the next of its key may follow. */
@@ -413,7 +415,7 @@ export class Relay implements AsyncDisposable {
       }
       // Wake up when the delayed message is due. The receiver's slots would otherwise stay idle until the next poll.
       if (delayMs > 0 && delayMs < this.#pollMs)
-        void sleepInBackground(this.#clock, Math.ceil(delayMs), this.#closing.signal).then(this.wake);
+        void sleepInBackground(this.#clock, Math.ceil(delayMs), this.#lifetime.signal).then(this.wake);
       return delayMs === 0;
     } catch (error) {
       this.#counts.failures++;
@@ -435,7 +437,7 @@ export class Relay implements AsyncDisposable {
       const runOptions = {
         what: `the send function for the message ${message.id}`,
         stuckWaitMs: this.#maxStuckMs,
-        holdUntil: this.#closing.signal,
+        holdUntil: this.#lifetime.signal,
         onStuck: () => {
           this.#stuckKeys.add(key);
           reject(attempt.reason);
@@ -456,7 +458,7 @@ export class Relay implements AsyncDisposable {
 
   /** Retries a write until it succeeds or the relay closes. If it never succeeds, the messages are resent later. */
   async #write(write: () => Promise<void>): Promise<void> {
-    const { signal } = this.#closing;
+    const { signal } = this.#lifetime;
     do {
       try {
         return await this.#awaitDatabase(write, write());

@@ -12,7 +12,14 @@ import { asInterruption } from '../../../base/core/interruption.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter, type LogOptions, type Report } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { backOffMs, holdProcess, linkAbort, sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
+import {
+  backOffMs,
+  holdProcess,
+  linkAbort,
+  sleepInBackground,
+  withTimeout,
+  Lifetime,
+} from '../../../base/waiting/index.ts';
 import { KeyedMutex } from '../../../base/waiting/keyed-mutex.ts';
 import { drain, Runner } from '../../../base/waiting/runner.ts';
 import { decideRetry } from '../../../base/waiting/retry-decision.ts';
@@ -166,7 +173,7 @@ export function consumeRabbitMq<Body = unknown>(
   handler: RabbitMqHandler<Body>,
 ): RunningRabbitMqConsumer {
   const settings = resolveSettings(options, checkHandler('handler', handler) as RabbitMqHandler);
-  const closing = new AbortController();
+  const lifetime = new Lifetime('the RabbitMQ consumer');
   let current: Subscription | undefined;
   let hasEnded = false;
   const activity: ConsumerActivity = {
@@ -174,18 +181,15 @@ export function consumeRabbitMq<Body = unknown>(
     counts: { handled: 0, retried: 0, dead: 0 },
     problems: new Map(),
   };
-  const ended = consume(connect, settings, activity, closing.signal, (subscription) => (current = subscription))
+  const ended = consume(connect, settings, activity, lifetime.signal, (subscription) => (current = subscription))
     .finally(() => (hasEnded = true))
     .finally(holdProcess(settings.clock))
     .finally(addWork({ kind: 'handlers', isBusy: () => current?.isBusy === true, drain: () => close() }));
-  const close = (): Promise<void> => {
-    closing.abort(new ClosedError('the RabbitMQ consumer'));
-    return ended;
-  };
+  const close = (): Promise<void> => lifetime.close(() => ended);
   const status = (): RabbitMqConsumerStatus => {
     const { isSubscribed, counts, problems } = activity;
     if (hasEnded) return { state: 'closed', ...counts, problems: [] };
-    const state = closing.signal.aborted ? 'draining' : isSubscribed ? 'consuming' : 'connecting';
+    const state = lifetime.isClosed ? 'draining' : isSubscribed ? 'consuming' : 'connecting';
     return { state, ...counts, problems: [...problems.values()] };
   };
   return { status, close, [Symbol.asyncDispose]: close };

@@ -10,6 +10,7 @@ import {
   unlessAborted,
   withAnySignal,
   withTimeout,
+  Lifetime,
 } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { encodeMessageBody } from '../messages/message-table.ts';
@@ -117,7 +118,7 @@ export class Publisher {
   /** Connection attempts since the last confirmed message. */
   #connectAttempts = 0;
   #relayCount = 0;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the RabbitMQ target');
   /** The sessions that are closing, which every call of `close` waits for. */
   #disconnected: Promise<unknown> | undefined;
 
@@ -148,8 +149,7 @@ export class Publisher {
   }
 
   close(): Promise<void> {
-    this.#isClosed = true;
-    return this.#disconnect();
+    return this.#lifetime.close(() => this.#disconnect());
   }
 
   async #disconnect(): Promise<void> {
@@ -163,7 +163,7 @@ export class Publisher {
   /** Returns a channel that is not known to be lost. Concurrent messages share one connection attempt and its error. */
   async #healthyChannel(signal: AbortSignal): Promise<ConfirmChannel> {
     for (;;) {
-      if (this.#isClosed) throw new ClosedError('the RabbitMQ target');
+      this.#lifetime.requireOpen();
       const current = (this.#currentSession ??= this.#open());
       const channel = await unlessAborted(current.opened, signal);
       if (!channel.session.lost.aborted) return channel;

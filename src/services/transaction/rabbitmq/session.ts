@@ -2,7 +2,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { encoder } from '../../../base/core/utf8.ts';
-import { onAbort, waitAtMost, withTimeout } from '../../../base/waiting/index.ts';
+import { onAbort, waitAtMost, withTimeout, Lifetime } from '../../../base/waiting/index.ts';
 import type { AmqpChannel, AmqpConnection, ConnectAmqp } from './amqp.ts';
 
 /** The header with the key of a message. */
@@ -27,7 +27,7 @@ export class AmqpSession {
   readonly #clock: Clock;
   readonly #lost = new AbortController();
   #channel: AmqpChannel | undefined;
-  #closed: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the channel to RabbitMQ');
 
   private constructor(connection: AmqpConnection, clock: Clock) {
     this.connection = connection;
@@ -86,7 +86,7 @@ export class AmqpSession {
   /** Closes the channel and the connection. Never rejects. */
   close(): Promise<void> {
     this.#lost.abort(new ClosedError('the channel to RabbitMQ', { outcome: 'unknown' }));
-    return (this.#closed ??= Promise.resolve().then(() => this.#close()));
+    return this.#lifetime.close(() => Promise.resolve().then(() => this.#close()));
   }
 
   async #close(): Promise<void> {
