@@ -15,6 +15,7 @@ export type WarningCode =
   | 'not-encodable'
   | 'not-ready'
   | 'overflow'
+  | 'relay-lost'
   | 'same-id'
   | 'simulation-failed'
   | 'sqlite-blocked'

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import { checkNumber } from '../../base/core/options.ts';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { systemClock } from '../../base/core/system.ts';
 import { throttleReports } from './errors.ts';
 import { checkEngineTls, type EngineTls, type EngineTlsOptions } from './tls.ts';
@@ -21,6 +21,7 @@ export interface ServerSettings {
   /** If `null`, the address determines whether TLS is used. */
   readonly tls: EngineTls | null;
   readonly random?: (() => number) | undefined;
+  readonly reporter: Reporter;
   /**
    * Reports driver errors that occur outside of calls, at most once a minute. Data loss (code `went-back`) is always
    * reported.
@@ -32,9 +33,10 @@ export interface ServerSettings {
 export function checkServerOptions(options: ServerOptions): ServerSettings {
   const { callTimeoutMs = 5000, random } = options;
   const clock = options.clock ?? systemClock;
-  const reportAlways = reporter(options, 'a connection to the store failed');
+  const reporter = new Reporter(options);
+  const reportAlways = reporter.failures('a connection to the store failed');
   const reportThrottled = throttleReports(clock, reportAlways, 0);
   const report: Report = (error) => (isQuorateError(error, 'went-back') ? reportAlways : reportThrottled)(error);
   checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 });
-  return { clock, callTimeoutMs, tls: checkEngineTls(options.tls), random, report };
+  return { clock, callTimeoutMs, tls: checkEngineTls(options.tls), random, reporter, report };
 }

@@ -2,7 +2,7 @@
  * Creates the library's tables, indexes and columns on PostgreSQL, MySQL and SQLite. It first checks what exists, and
  * runs only the DDL statements that are needed.
  */
-import { reporter } from '../../base/core/report.ts';
+import { Reporter } from '../../base/core/report.ts';
 import { systemRandom } from '../../base/core/system.ts';
 import { retryWhile } from '../../base/waiting/index.ts';
 import type { Database, SqlDialect } from './database.ts';
@@ -106,8 +106,7 @@ export async function createMissing(
     for (const part of optional) {
       await runDdl(dialect, query, [part]).catch((error: unknown) => {
         if (classifySqlError(error) === 'duplicate') return;
-        reporter(
-          { clock, log: logOptions.log },
+        new Reporter({ clock, log: logOptions.log }).failures(
           `an index is missing, so queries are slow until you run "${part.text}"`,
         )(error);
       });

@@ -6,8 +6,9 @@ import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
+import { type LogOptions, Reporter, type Warner } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
+import type { WarningCode } from '../../base/core/warning-codes.ts';
 import { retryTemporary, waitAtMost } from '../../base/waiting/index.ts';
 import { classifySqlError, preparedFaultOf } from './errors.ts';
 import { LeasedConnection, databaseUnavailable } from './leased-connection.ts';
@@ -146,7 +147,7 @@ export class Database {
   readonly #maxRetries: number;
   readonly #random: () => number;
   #openTransaction: Query | undefined;
-  #warnOnce: WarnOnce | undefined;
+  #warner: Warner | undefined;
 
   /** @throws InvalidOptionError */
   constructor(options: DatabaseOptions) {
@@ -161,7 +162,14 @@ export class Database {
   }
 
   /** @internal */
-  readonly warnOnce: WarnOnce = (...warning) => (this.#warnOnce ??= createWarnOnce(this.ownerLogging))(...warning);
+  get warner(): Warner {
+    return (this.#warner ??= new Reporter(this.ownerLogging));
+  }
+
+  /** SHIM: use `warner.warnOnce(code, kind, describe)`. @internal */
+  warnOnce(kind: string, code: WarningCode, describe: () => string): void {
+    this.warner.warnOnce(code, kind, describe);
+  }
 
   /** The transaction that is open on SQLite, which has one at a time. @internal */
   get openTransaction(): Query | undefined {
@@ -193,7 +201,7 @@ export class Database {
       this.#withConnection(async (connection) => {
         try {
           await this.#begin(connection, bounds);
-          statements = new Statements(connection, this.dialect, bounds, this.warnOnce);
+          statements = new Statements(connection, this, bounds);
           if (this.dialect === 'sqlite') this.#openTransaction = statements.run;
           return await completeTransaction(statements, connection.query, work, bounds);
         } catch (error) {

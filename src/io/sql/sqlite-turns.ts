@@ -28,11 +28,11 @@ export type HandleSource = () => Omit<SqlConnection, 'release'>;
 export function queueTurns(source: HandleSource, databaseOf: () => Database): Connect {
   let queueTail = Promise.resolve();
   return async () => {
-    const [previous, released, { clock, warnOnce }] = [queueTail, Promise.withResolvers<void>(), databaseOf()];
+    const [previous, released, database] = [queueTail, Promise.withResolvers<void>(), databaseOf()];
     queueTail = released.promise;
     await previous;
-    const cancel = after(clock, BLOCKED_MS, () => {
-      if (queueTail !== released.promise) warnOnce(BLOCKED_WARNING, 'sqlite-blocked', () => BLOCKED_WARNING);
+    const cancel = after(database.clock, BLOCKED_MS, () => {
+      if (queueTail !== released.promise) database.warner.warnOnce('sqlite-blocked', BLOCKED_WARNING);
     });
     const release = (): void => {
       cancel();

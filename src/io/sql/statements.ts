@@ -5,8 +5,7 @@
 import { INTERNALS } from '../../base/core/copies.ts';
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { causesOf } from '../../base/core/reason.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
-import type { SqlDialect, TransactionBounds } from './database.ts';
+import type { Database, SqlDialect, TransactionBounds } from './database.ts';
 import {
   commitsImplicitly,
   transactionControlOf,
@@ -57,7 +56,7 @@ export class Statements {
   readonly dialect: SqlDialect;
   readonly connection: LeasedConnection;
   readonly #bounds: TransactionBounds;
-  readonly #warnOnce: WarnOnce;
+  readonly #database: Database;
   readonly #queue = new StatementQueue();
   /**
    * Whether a transaction is open. If a user statement ends it early, the state is `closed` until a new one begins, or
@@ -70,11 +69,11 @@ export class Statements {
   /** Whether the driver connection was exposed, as to an ORM, so that a statement may have failed unnoticed. */
   #isDriverExposed = false;
 
-  constructor(connection: LeasedConnection, dialect: SqlDialect, bounds: TransactionBounds, warnOnce: WarnOnce) {
+  constructor(connection: LeasedConnection, database: Database, bounds: TransactionBounds) {
     this.connection = connection;
-    this.dialect = dialect;
+    this.dialect = database.dialect;
     this.#bounds = bounds;
-    this.#warnOnce = warnOnce;
+    this.#database = database;
     Object.defineProperty(this.run, INTERNALS, { value: this });
   }
 
@@ -189,7 +188,7 @@ export class Statements {
   #markPartlyCommitted(text: string): void {
     this.isPartlyCommitted = true;
     if (this.#bounds.indivisible === true) throw new QuorateError('transaction-over', SPLIT_MESSAGE);
-    this.#warnOnce(SPLIT_MESSAGE, 'transaction-divided', () => `a transaction is no longer atomic: ${SPLIT_MESSAGE}`);
+    this.#database.warner.warnOnce('transaction-divided', `a transaction is no longer atomic: ${SPLIT_MESSAGE}`);
     if (this.dialect === 'mysql' && locksTables(text)) this.#state = 'locked';
     else if (this.#state === 'open') this.#state = 'closed';
   }

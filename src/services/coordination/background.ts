@@ -1,7 +1,7 @@
 /** Decides where the code that runs in the background on a store (sessions, watches and locks) reports problems. */
 import { isTemporary } from '../../base/core/error-meaning.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
-import { resolveOnError, reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { type LogOptions, type Report, type ReportOptions, Reporter, type Warner } from '../../base/core/report.ts';
 import { internalsOf } from './internals.ts';
 import type { CoordinationStore } from './store.ts';
 
@@ -36,8 +36,8 @@ export function logOf(store: CoordinationStore): StoreOptions['log'] {
  * Chooses where warnings are logged: to the `log` option passed here (for example a lock's) if it is set, otherwise to
  * the store's.
  */
-export function logOptionsOf(store: CoordinationStore, { log }: LogOptions = {}): LogOptions {
-  return log ? { log } : internalsOf(store);
+export function warnerFor(store: CoordinationStore, { log }: LogOptions = {}): Warner {
+  return log ? new Reporter({ log }) : internalsOf(store).reporter;
 }
 
 /**
@@ -52,11 +52,10 @@ export function createStoreReporter<Details extends readonly unknown[] = []>(
   event: string,
   fieldsOf?: (...details: Details) => Readonly<Record<string, unknown>>,
 ): Report<Details> {
-  const create = (target: ReportOptions): Report<Details> =>
-    reporter<Details>({ onError: target.onError as never, log: target.log, clock: store.clock }, event, fieldsOf);
-  if (resolveOnError({ onError }) || log !== undefined) return create({ onError, log });
-  const internals = internalsOf(store);
-  return internals.reports.getOrInsertComputed(event, () => create(internals)) as Report<Details>;
+  if (onError !== undefined || log !== undefined)
+    return new Reporter<Details>({ onError: onError as never, log, clock: store.clock }).failures(event, fieldsOf);
+  const { reports, reporter } = internalsOf(store);
+  return reports.getOrInsertComputed(event, () => reporter.failures(event, fieldsOf as never)) as Report<Details>;
 }
 
 /** Returns an error handler for best-effort requests. It skips outages, which sessions and watches already report. */

@@ -16,7 +16,7 @@ import {
 import { closeAfterDrain } from '../../base/waiting/work.ts';
 import type { Outage } from '../../io/client/outage.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
-import { logOptionsOf, createStoreReporter, SESSION_FAILED, WATCH_FAILED, type StoreOptions } from './background.ts';
+import { createStoreReporter, SESSION_FAILED, WATCH_FAILED, type StoreOptions } from './background.ts';
 import {
   checkKey,
   checkPrefix,
@@ -124,7 +124,7 @@ class EngineStore implements CoordinationStore {
   async openSession(options: SessionOptions = {}): Promise<Session> {
     const { clock, minTtlMs } = this.#engine;
     const signal = this.#checkCall(
-      checkOptionKeys('openSession', options, 'ttlMs signal onError log', logOptionsOf(this)),
+      checkOptionKeys('openSession', options, 'ttlMs signal onError log', this.#internals.reporter),
     );
     const ttlMs = checkTtl(options, minTtlMs);
     const report = createStoreReporter(this, options, SESSION_FAILED);
@@ -159,7 +159,7 @@ class EngineStore implements CoordinationStore {
 
   async get(key: string, options: CallOptions = {}): Promise<Entry | null> {
     checkKey(this, key);
-    const signal = this.#checkCall(checkOptionKeys('get', options, 'signal', logOptionsOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('get', options, 'signal', this.#internals.reporter));
     return this.#outage.observe(this.#engine.get(key, signal), signal);
   }
 
@@ -169,7 +169,7 @@ class EngineStore implements CoordinationStore {
       checkKey(this, key);
       checkValue(this, value);
       const signal = this.#checkCall(
-        checkOptionKeys('put', options, 'ifRevision guard session signal', logOptionsOf(this)),
+        checkOptionKeys('put', options, 'ifRevision guard session signal', this.#internals.reporter),
       );
       const { ifRevision, guard, session } = checkWriteOptions(this, options);
       let request = this.#engine.put(key, copyValue(value), { ifRevision, guard, session: session?.id }, signal);
@@ -187,7 +187,9 @@ class EngineStore implements CoordinationStore {
 
   async delete(key: string, options: WriteOptions = {}): Promise<boolean> {
     checkKey(this, key);
-    const signal = this.#checkCall(checkOptionKeys('delete', options, 'ifRevision guard signal', logOptionsOf(this)));
+    const signal = this.#checkCall(
+      checkOptionKeys('delete', options, 'ifRevision guard signal', this.#internals.reporter),
+    );
     const existed = await this.#outage.observe(
       this.#engine.delete(key, checkWriteOptions(this, options), signal),
       signal,
@@ -202,7 +204,7 @@ class EngineStore implements CoordinationStore {
 
   async list(prefix: string, options: ListOptions = {}): Promise<Listing> {
     checkPrefix(this, prefix);
-    const signal = this.#checkCall(checkOptionKeys('list', options, 'limit signal', logOptionsOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('list', options, 'limit signal', this.#internals.reporter));
     const { limit } = options;
     if (limit === undefined) return this.#outage.observe(this.#engine.list(prefix, signal), signal);
     const listing = this.#engine.list(prefix, signal, checkNumber('limit', limit, { min: 1 }));
@@ -213,7 +215,7 @@ class EngineStore implements CoordinationStore {
   async previous(prefix: string, revision: bigint, options: CallOptions = {}): Promise<Entry | null> {
     checkPrefix(this, prefix);
     checkRevision('revision', revision);
-    const signal = this.#checkCall(checkOptionKeys('previous', options, 'signal', logOptionsOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('previous', options, 'signal', this.#internals.reporter));
     if (this.#engine.previous !== undefined) return this.#engine.previous(prefix, revision, signal);
     let last: Entry | null = null;
     for (const entry of (await this.#engine.list(prefix, signal)).entries) {
@@ -229,7 +231,7 @@ class EngineStore implements CoordinationStore {
     options: EnqueueOptions = {},
   ): Promise<Enqueued> {
     checkPrefix(this, prefix);
-    const signal = this.#checkCall(checkOptionKeys('enqueue', options, 'session signal', logOptionsOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('enqueue', options, 'session signal', this.#internals.reporter));
     const { session } = options;
     if (this.#engine.enqueue === undefined) {
       const revision = await this.put(prefix + name, value, { ...(session && { session }), signal, ifRevision: 0n });
@@ -253,7 +255,7 @@ class EngineStore implements CoordinationStore {
 
   watch(prefix: string, options: WatchOptions = {}): AsyncIterable<WatchEvent> {
     checkPrefix(this, prefix);
-    const signal = this.#checkCall(checkOptionKeys('watch', options, 'signal onError log', logOptionsOf(this)));
+    const signal = this.#checkCall(checkOptionKeys('watch', options, 'signal onError log', this.#internals.reporter));
     return this.#watchUntil(prefix, signal, createStoreReporter(this, options, WATCH_FAILED));
   }
 
@@ -298,7 +300,7 @@ class EngineStore implements CoordinationStore {
   async untilGone(key: string, options: CallOptions = {}): Promise<void> {
     checkKey(this, key);
     const engine = this.#engine;
-    const callerSignal = this.#checkCall(checkOptionKeys('untilGone', options, 'signal', logOptionsOf(this)));
+    const callerSignal = this.#checkCall(checkOptionKeys('untilGone', options, 'signal', this.#internals.reporter));
     if (engine.untilGone !== undefined) {
       const report = createStoreReporter(this, {}, WATCH_FAILED);
       return withAnySignal([callerSignal, this.#internals.closed.signal], (signal) =>

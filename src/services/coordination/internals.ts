@@ -1,7 +1,7 @@
 /** The state that the sessions, watches and recipes of a store share, and that its public interface does not show. */
 
 import { INTERNALS } from '../../base/core/copies.ts';
-import type { Report } from '../../base/core/report.ts';
+import { type Report, Reporter } from '../../base/core/report.ts';
 import { Outage } from '../../io/client/outage.ts';
 import type { StoreOptions } from './background.ts';
 import type { StoreAccess } from './embedded/access.ts';
@@ -18,7 +18,7 @@ export class StoreInternals {
   readonly store: CoordinationStore;
   /** `undefined` for a store that `createStore` did not create. */
   readonly engine: StoreEngine | undefined;
-  readonly onError: StoreOptions['onError'];
+  readonly reporter: Reporter;
   readonly log: StoreOptions['log'];
   readonly random: StoreOptions['random'];
   /**
@@ -67,7 +67,7 @@ export class StoreInternals {
   constructor(store: CoordinationStore, { onError, log, random }: StoreOptions = {}, engine?: StoreEngine) {
     this.store = store;
     this.engine = engine;
-    this.onError = onError;
+    this.reporter = new Reporter({ onError, log, clock: store.clock });
     this.log = log;
     this.random = random;
   }

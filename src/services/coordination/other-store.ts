@@ -1,11 +1,12 @@
 /** Keeps one PostgreSQL database from getting stores of both `connectPostgres` and `sqlStore` by mistake. */
 import { QuorateError } from '../../base/core/errors.ts';
-import { warn, type LogOptions } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { isForbidden } from '../../io/sql/errors.ts';
 import type { Row } from '../../io/sql/query.ts';
 
 /** Describes the PostgreSQL store that is being opened. */
-export interface StoreTarget extends LogOptions {
+export interface StoreTarget {
+  readonly warner: Warner;
   readonly opener: 'connectPostgres' | 'sqlStore';
   /** The SQL name of a table that exists once the store has been created. */
   readonly table: string;
@@ -64,7 +65,7 @@ export async function createUnlessOtherStore(target: StoreTarget, create: () => 
   await create();
   // Another process may have created the other store meanwhile.
   const found = before ?? (await findOtherStore(target));
-  if (found !== undefined) warn(target, 'unsafe-setting', describe(found.location));
+  if (found !== undefined) target.warner.warn('unsafe-setting', describe(found.location));
 }
 
 interface OtherStore {

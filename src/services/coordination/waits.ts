@@ -2,7 +2,7 @@
 import { isTemporary } from '../../base/core/error-meaning.ts';
 import { isQuorateError, TimeoutError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { type LogOptions, type Report } from '../../base/core/report.ts';
+import type { LogOptions, Report, Warner } from '../../base/core/report.ts';
 import {
   backOffMs,
   checkSignal,
@@ -35,9 +35,13 @@ const CALL_BACKOFF = { backoffMs: 50, maxBackoffMs: 1000 };
 const BACKGROUND_BACKOFF = { backoffMs: 50, maxBackoffMs: 5000 };
 
 /** Validates options that consist only of `signal`, and returns it. @throws the signal's reason; InvalidOptionError */
-export function signalOf(call: string, options: CallOptions | undefined, owner?: LogOptions): AbortSignal | undefined {
+export function signalOf(
+  call: string,
+  options: CallOptions | undefined,
+  warner?: Warner | LogOptions,
+): AbortSignal | undefined {
   if (options === undefined) return undefined;
-  return checkSignal(checkOptionKeys(call, options, 'signal', owner).signal);
+  return checkSignal(checkOptionKeys(call, options, 'signal', warner).signal);
 }
 
 /**
@@ -51,12 +55,12 @@ export function signalOf(call: string, options: CallOptions | undefined, owner?:
  */
 export async function withLockOptions<Result>(
   { clock }: Pick<CoordinationStore, 'clock'>,
-  { call, what, logging }: { readonly call: string; readonly what: string; readonly logging?: LogOptions },
+  { call, what, warner }: { readonly call: string; readonly what: string; readonly warner?: Warner },
   options: LockOptions,
   wait: (signal: AbortSignal | undefined) => Promise<Result>,
   tryAcquire?: (signal: AbortSignal | undefined) => Promise<Result | null>,
 ): Promise<Result> {
-  const { timeoutMs = Infinity } = checkOptionKeys(call, options, 'signal timeoutMs', logging);
+  const { timeoutMs = Infinity } = checkOptionKeys(call, options, 'signal timeoutMs', warner);
   const signal = checkSignal(options.signal);
   if (timeoutMs === Infinity) return wait(signal);
   checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });

@@ -43,7 +43,7 @@ export class Contender {
       return holdProcessUntil(settings.clock, acquisition);
     };
     const names = { call, what: `the Lease ${key}` };
-    return withLockOptions(settings, { ...names, logging: settings }, options, wait, (signal) =>
+    return withLockOptions(settings, { ...names, warner: settings.warner }, options, wait, (signal) =>
       this.#tryAcquire(signal),
     );
   }

@@ -84,7 +84,7 @@ export class LeaseElection implements AsyncDisposable {
   async run(work: (grant: Grant) => unknown, options?: CallOptions): Promise<void> {
     const { settings } = this.#remote;
     const { signal: closing } = this.#lifetime;
-    const callerSignal = signalOf('run', options, this.#remote.settings);
+    const callerSignal = signalOf('run', options, this.#remote.settings.warner);
     this.#lifetime.requireOpen();
     const terms = this.#terms.run([callerSignal, closing], ({ stop }) => this.#serveTerm(work, stop).then(() => true));
     await holdProcessUntil(settings.clock, terms);
@@ -117,7 +117,7 @@ export class LeaseElection implements AsyncDisposable {
 
   /** Returns the current leader, or `null` if there is no leader. The answer may already be out of date. */
   async leader(options?: CallOptions): Promise<LeaseHolder | null> {
-    const reading = this.#remote.read(signalOf('leader', options, this.#remote.settings));
+    const reading = this.#remote.read(signalOf('leader', options, this.#remote.settings.warner));
     return (await holdProcessUntil(this.#remote.settings.clock, reading)).holder;
   }
 
@@ -126,7 +126,7 @@ export class LeaseElection implements AsyncDisposable {
    * be skipped. Rejects when the signal aborts or the election closes. Needs only the RBAC verb `get`.
    */
   async *observe(options?: CallOptions): AsyncGenerator<LeaseHolder | null, never, undefined> {
-    const signals = [signalOf('observe', options, this.#remote.settings), this.#lifetime.signal];
+    const signals = [signalOf('observe', options, this.#remote.settings.warner), this.#lifetime.signal];
     for (let last: LeaseHolder | null | undefined; ;) {
       yield (last = await withAnySignal(signals, (signal) => this.#nextLeader(last, signal)).catch(
         this.#rethrowAsRefusal,

@@ -47,7 +47,7 @@ export class LeaseMutex {
    * it if it stays unchanged. To return at once instead, call `lock` with a `timeoutMs` of 0.
    */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
-    return this.#contender.acquireUnlessHeld(signalOf('tryLock', options, this.#remote.settings));
+    return this.#contender.acquireUnlessHeld(signalOf('tryLock', options, this.#remote.settings.warner));
   }
 
   /**
@@ -65,7 +65,7 @@ export class LeaseMutex {
    * Returns the current holder, or `null` if the lock is free. For display only: the answer may already be out of date.
    */
   async holder(options?: CallOptions): Promise<LeaseHolder | null> {
-    const reading = this.#remote.read(signalOf('holder', options, this.#remote.settings));
+    const reading = this.#remote.read(signalOf('holder', options, this.#remote.settings.warner));
     return (await holdProcessUntil(this.#remote.settings.clock, reading)).holder;
   }
 }

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { retryAfterOf } from '../../base/core/reason.ts';
-import { reporter, type LogOptions, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../../base/core/report.ts';
 import { systemRandom } from '../../base/core/system.ts';
 import { backOffMs } from '../../base/waiting/index.ts';
 import { checkLabel } from '../../traffic/kubernetes/calls.ts';
@@ -46,7 +46,7 @@ export interface LeaseOptions extends ReportOptions {
 }
 
 /** Checked options. */
-export interface LeaseSettings extends LogOptions {
+export interface LeaseSettings {
   readonly name: string;
   readonly namespace: string;
   readonly owner: string;
@@ -57,6 +57,7 @@ export interface LeaseSettings extends LogOptions {
   readonly clock: Clock;
   readonly random: () => number;
   readonly report: Report;
+  readonly warner: Warner;
 }
 
 const KEYS = 'namespace owner ttlMs renewDeadlineMs retryPeriodMs random onError log';
@@ -102,17 +103,9 @@ export function checkLeaseOptions(
     throw new InvalidOptionError('owner', owner, 'a string of up to 253 characters');
   }
   const namespace = checkLabel('namespace', options.namespace ?? client.namespace);
-  const report = reporter({ onError, log, clock }, `an operation on the Lease ${namespace}/${name} failed`);
-  return {
-    name,
-    namespace,
-    owner,
-    ...checkTimes(options),
-    clock,
-    random,
-    report,
-    log,
-  };
+  const reporter = new Reporter({ onError, log, clock });
+  const report = reporter.failures(`an operation on the Lease ${namespace}/${name} failed`);
+  return { name, namespace, owner, ...checkTimes(options), clock, random, report, warner: reporter };
 }
 
 function checkTimes(options: LeaseOptions): Pick<LeaseSettings, keyof LeaseSettings & `${string}Ms`> {

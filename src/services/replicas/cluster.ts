@@ -1,5 +1,5 @@
 import { isQuorateError, OverloadedError } from '../../base/core/errors.ts';
-import { reporter, warn, type Report, type ReportOptions } from '../../base/core/report.ts';
+import type { Report } from '../../base/core/report.ts';
 import { PendingCalls, holdProcessUntil, Lifetime } from '../../base/waiting/index.ts';
 import type { Sample } from './observation.ts';
 import type { RouterSettings } from './options.ts';
@@ -36,19 +36,17 @@ export class Cluster {
   #reportedProblems: Map<string, ServerProblem['kind'] | 'disputed'> | undefined;
   readonly #lifetime = new Lifetime('the replica router');
 
-  constructor(settings: RouterSettings, { onError, log }: ReportOptions) {
-    const { servers, monitors, replicaOnly, clock, pollMs, waitMs, pollTimeoutMs } = settings;
+  constructor(settings: RouterSettings) {
+    const { servers, monitors, replicaOnly, clock, pollMs, waitMs, pollTimeoutMs, reporter } = settings;
     const failingMs = Math.max(pollTimeoutMs, Math.min(settings.timeoutMs, MAX_FAILING_MS));
     this.#settings = settings;
-    this.#report = reporter<[server: string]>({ onError, log, clock }, 'a database server has a problem', (server) => ({
-      server,
-    }));
+    this.#report = reporter.failures('a database server has a problem', (server) => ({ server }));
     this.topology = new Topology([...servers.keys()], replicaOnly);
     this.routing = new Routing(this.topology, { ...settings, maxAwaitedLagMs: 2 * pollMs + waitMs });
     const timelines: Timelines = new Map();
     for (const [name, database] of servers) {
       const onFilter = (rules: string): void =>
-        warn({ log }, 'unsafe-setting', `${name} has a replication filter (${rules}), ${FILTER_ADVICE}`);
+        reporter.warn('unsafe-setting', `${name} has a replication filter (${rules}), ${FILTER_ADVICE}`);
       const running = new RunningCalls({ database, hasMonitor: monitors.has(name), clock, failingMs, pollTimeoutMs });
       this.running.set(name, running);
       const poller = new Poller({

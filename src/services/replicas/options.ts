@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkList, checkNumber, checkOptionKeys, checkRecord } from '../../base/core/options.ts';
-import type { ReportOptions } from '../../base/core/report.ts';
+import { type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
 import type { Database } from '../../io/sql/database.ts';
 import type { Session } from '../../replication/session-token/token.ts';
@@ -123,7 +123,10 @@ const KEYS =
   'servers replicaOnly monitors prefix balancer pollMs pollTimeoutMs maxLagMs waitMs maxFallbacks maxWaiting timeoutMs clock random onError log';
 
 /** The options with their defaults. */
-export type RouterSettings = Required<Omit<ReplicaRouterOptions, 'servers' | 'monitors' | 'random' | 'onError'>> & {
+export type RouterSettings = Required<
+  Omit<ReplicaRouterOptions, 'servers' | 'monitors' | 'random' | 'onError' | 'log'>
+> & {
+  readonly reporter: Reporter<[server: string]>;
   readonly servers: ReadonlyMap<string, Database>;
   readonly monitors: ReadonlyMap<string, Database>;
 };
@@ -155,7 +158,8 @@ export function resolveRouterSettings(options: ReplicaRouterOptions): RouterSett
   if (typeof prefix !== 'string' || !/^[\w-]{1,32}$/.test(prefix))
     throw new InvalidOptionError('prefix', prefix, '1 to 32 letters, digits, _ or -');
   return {
-    ...{ servers, monitors, replicaOnly, prefix, balancer, clock: options.clock ?? systemClock, log: options.log },
+    ...{ servers, monitors, replicaOnly, prefix, balancer, clock: options.clock ?? systemClock },
+    reporter: new Reporter<[server: string]>(options),
     pollMs: checkNumber('pollMs', pollMs, { min: 1, integer: false }),
     pollTimeoutMs: checkNumber('pollTimeoutMs', pollTimeoutMs, { min: 1, integer: false }),
     maxLagMs: checkMs('maxLagMs', maxLagMs),

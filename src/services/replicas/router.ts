@@ -117,7 +117,7 @@ export async function openReplicaRouter<Name extends string>(
   options: ReplicaRouterOptions<Name>,
 ): Promise<ReplicaRouter<Name>> {
   const settings = resolveRouterSettings(options);
-  const cluster = new Cluster(settings, options);
+  const cluster = new Cluster(settings);
   try {
     await cluster.start();
   } catch (error) {
@@ -152,7 +152,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     work: (query: Query, server: Name) => Result | Promise<Result>,
     options: ReadRouteOptions = {},
   ): Promise<Result> {
-    checkCall(checkOptionKeys('read', options, 'session maxAgeMs timeoutMs signal', this.#settings));
+    checkCall(checkOptionKeys('read', options, 'session maxAgeMs timeoutMs signal', this.#settings.reporter));
     const run = ({ node }: Route): Promise<Result> => this.#runRead(node, (query) => work(query, node as Name));
     return this.#call('read', run, options, () => true, { runsQueries: true });
   }
@@ -161,7 +161,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     work: (query: Query, server: Name) => Result | Promise<Result>,
     options: RouteOptions = {},
   ): Promise<Result> {
-    checkCall(checkOptionKeys('write', options, 'session timeoutMs signal', this.#settings));
+    checkCall(checkOptionKeys('write', options, 'session timeoutMs signal', this.#settings.reporter));
     let statements: Statements | undefined;
     const run = (route: Route): Promise<Result> => {
       let [isCommitting, failure]: [boolean, Error | undefined] = [false, undefined];
@@ -193,7 +193,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     work: (server: Name) => Result | PromiseLike<Result>,
     options: ReadRouteOptions = {},
   ): Promise<Result> {
-    checkCall(checkOptionKeys('readOn', options, 'session maxAgeMs timeoutMs signal', this.#settings));
+    checkCall(checkOptionKeys('readOn', options, 'session maxAgeMs timeoutMs signal', this.#settings.reporter));
     const run = ({ node }: Route): Promise<Result> =>
       this.#cluster.running.get(node)!.run(() => work(node as Name), databaseUnavailable);
     return this.#call('read', run, options, () => false);
@@ -203,7 +203,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
     work: (server: Name) => Result | PromiseLike<Result>,
     options: RouteOptions = {},
   ): Promise<Result> {
-    checkCall(checkOptionKeys('writeOn', options, 'session timeoutMs signal', this.#settings));
+    checkCall(checkOptionKeys('writeOn', options, 'session timeoutMs signal', this.#settings.reporter));
     const abandon = (cause: unknown): unknown => toCommitError(databaseUnavailable(cause));
     let hasBegun = false;
     const run = ({ node }: Route): Promise<Result> =>

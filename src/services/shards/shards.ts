@@ -18,7 +18,7 @@ import {
 import { addWork } from '../../base/waiting/work.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import { RequestError } from '../../io/requests/request.ts';
-import { logOptionsOf, createStoreReporter } from '../coordination/background.ts';
+import { warnerFor, createStoreReporter } from '../coordination/background.ts';
 import { checkName, requireFencing } from '../coordination/checks.ts';
 import { internalsOf } from '../coordination/internals.ts';
 import { checkTtl } from '../coordination/session.ts';
@@ -158,7 +158,7 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
     run: checkHandler('run', run),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
     report: createStoreReporter(store, options, `the shards ${name} have a problem`),
-    logging: logOptionsOf(store, options),
+    warner: warnerFor(store, options),
   };
   const member = { id: checkLabel('id', id), address: address === undefined ? null : checkLabel('address', address) };
   const ttlMs = checkTtl(options);
@@ -240,7 +240,7 @@ export class Shards implements AsyncDisposable {
    * calls are already waiting; ClosedError; InvalidOptionError
    */
   async ownerOf(key: string, options: OwnerOptions = {}): Promise<ShardOwner> {
-    checkOptionKeys('ownerOf', options, 'signal timeoutMs', this.#settings.logging);
+    checkOptionKeys('ownerOf', options, 'signal timeoutMs', this.#settings.warner);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 30_000, { min: 0, max: Infinity, integer: false });
     const [shard, signal] = [this.shardOf(key), checkSignal(options.signal)];
     const owner = await this.waiters.until(() => this.currentOwner(shard), { timeoutMs, signal });
@@ -287,7 +287,7 @@ export class Shards implements AsyncDisposable {
     const feed: Feed<ShardsStatus> = new Feed({
       newest: () => this.status(),
       stop,
-      signal: signalOf('watch', options, this.#settings.logging),
+      signal: signalOf('watch', options, this.#settings.warner),
     });
     this.#feeds.add(feed);
     if (this.waiters.lifetime.isClosed) feed.end();

@@ -1,4 +1,5 @@
 import { headers } from '@nats-io/transport-node';
+import { Reporter } from '../../../src/base/core/report.ts';
 import type { CoordinationStore } from '../../../src/entries/coordination.ts';
 import { NatsLink } from '../../../src/services/coordination/nats/connection.ts';
 import { NatsEngine, type NatsEngineOptions } from '../../../src/services/coordination/nats/engine.ts';
@@ -10,7 +11,7 @@ import type { FakeZooKeeper } from '../../support/servers/fake-zookeeper.ts';
 
 /** These tests cause failures on purpose. */
 const ignore = (): void => {};
-const settings = { callTimeoutMs: 60_000, tls: null, report: ignore };
+const settings = { callTimeoutMs: 60_000, tls: null, report: ignore, reporter: new Reporter({ log: ignore }) };
 
 /** Opens a store on a mock ZooKeeper, under `/apps/shop`. */
 export function onFakeZooKeeper(
@@ -28,6 +29,6 @@ export function onFakeNats(nats: FakeNatsBuckets, options?: Partial<NatsEngineOp
   const { clock } = nats;
   const link = new NatsLink(nats.connect(), { clock, report: ignore, hints: 'hints' });
   const bucket = { bucket: 'quorate', replicas: 1, pollMs: 100, maxPayloadBytes: 65_536 };
-  const engine = new NatsEngine({ ...settings, ...bucket, link, clock, headers, warn: ignore, ...options });
+  const engine = new NatsEngine({ ...settings, ...bucket, link, clock, headers, ...options });
   return startStore(engine, { onError: ignore }, () => engine.open());
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { processWarner } from '../../../src/base/core/report.ts';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
 import { sqlStore } from '../../../src/entries/coordination/sql.ts';
 import { createUnlessOtherStore } from '../../../src/services/coordination/other-store.ts';
@@ -38,7 +39,7 @@ it.each([
   ['57014', 'failed'],
 ])('when the catalog query fails with %s, store creation ends as "%s"', async (code, expected) => {
   const query = () => Promise.reject(Object.assign(new Error('no catalog'), { code }));
-  const opening = { opener: 'sqlStore', table: 'store_head', isNamed: false, query } as const;
+  const opening = { opener: 'sqlStore', table: 'store_head', isNamed: false, query, warner: processWarner } as const;
   let outcome = '';
   await createUnlessOtherStore(opening, async () => void (outcome = 'created')).catch(() => (outcome = 'failed'));
   expect(outcome).toBe(expected);

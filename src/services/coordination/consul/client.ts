@@ -1,5 +1,4 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
 import { withAnySignal } from '../../../base/waiting/index.ts';
 import { EngineCalls } from '../../../io/client/engine-calls.ts';
 import { Endpoints } from '../requests/endpoints.ts';
@@ -16,10 +15,6 @@ export interface ConsulSettings extends HttpSettings {
   readonly minTtlMs: number;
   /** Whether special characters in the prefix are escaped, as they are in keys. */
   readonly encodePrefix: boolean;
-  /**
-   * Receives warnings about missing token permissions. Unlike the inherited `report` callback, it filters nothing out.
-   */
-  readonly warn: Report;
 }
 
 /** An HTTP request and the decoder for its response. */

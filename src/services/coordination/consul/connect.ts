@@ -1,6 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter } from '../../../base/core/report.ts';
 import type { Fetch } from '../requests/fetch.ts';
 import { checkHttpOptions } from '../requests/settings.ts';
 import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.ts';
@@ -72,13 +71,7 @@ export async function connectConsul(options: ConsulOptions = {}): Promise<Coordi
   const minTtlMs = checkNumber('minTtlMs', options.minTtlMs ?? 10_000, { min: 1 });
   const outline = { name: 'Consul', caps: CAPS, clock: settings.clock, minTtlMs, methods: ConsulEngine.prototype };
   return openAndStartStore(outline, options, async () => {
-    const engine = new ConsulEngine({
-      ...settings,
-      token,
-      encodePrefix,
-      warn: (error) => reporter(options, 'the token for Consul lacks a permission')(error),
-      minTtlMs,
-    });
+    const engine = new ConsulEngine({ ...settings, token, encodePrefix, minTtlMs });
     return [engine, () => engine.get(PROBE_KEY)];
   });
 }

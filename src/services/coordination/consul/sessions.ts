@@ -101,7 +101,8 @@ export class ConsulSessions {
     const id = await create();
     const danger = 'a lock can have two owners when the agent of its owner stops';
     const remedy = `give the token node:write and session:write on the node ${NODE}`;
-    if (this.keepsTtl) this.#settings.warn(new QuorateError('unauthorized', `${danger}; ${remedy}`));
+    const report = this.#settings.reporter.failures('the token for Consul lacks a permission');
+    if (this.keepsTtl) report(new QuorateError('unauthorized', `${danger}; ${remedy}`));
     this.keepsTtl = false;
     return id;
   }

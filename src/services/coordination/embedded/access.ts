@@ -8,7 +8,7 @@ import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { CallSettings } from '../../../replication/state/caller.ts';
 import type { WithRouteSignal, WithPayloadLimit } from '../../../replication/state/client.ts';
 import type { Calls } from '../../../replication/state/define.ts';
-import { logOptionsOf, type StoreOptions } from '../background.ts';
+import { warnerFor, type StoreOptions } from '../background.ts';
 import { createStore, STORE_KEYS } from '../create-store.ts';
 import { internalsOf } from '../internals.ts';
 import type { CoordinationStore } from '../store.ts';
@@ -91,7 +91,7 @@ const STATUS_TIMEOUT_MS = 10_000;
  * if no leader answers for 10 s
  */
 export async function storeStatus(store: CoordinationStore, options?: CallOptions): Promise<StoreStatus> {
-  const signal = signalOf('storeStatus', options, logOptionsOf(store));
+  const signal = signalOf('storeStatus', options, warnerFor(store));
   const access = accessOf(store);
   const deadline = store.clock.now() + STATUS_TIMEOUT_MS;
   const mayRetry = (error: unknown): boolean => isTemporary(error) && store.clock.now() <= deadline;

@@ -3,7 +3,7 @@
  * lease expiry and the size limit.
  */
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { withTimeout } from '../../../base/waiting/index.ts';
 import { NotLeaderError } from '../../../replication/log/log-errors.ts';
@@ -157,8 +157,9 @@ export async function serveStore<Node extends ReplicaNode>(
 ): Promise<ServedStore<Node>> {
   const { random, group = GROUP } = options;
   const clock = options.clock ?? systemClock;
-  const limit = new SizeLimit(checkMaxBytes(options), options, heapHeadroom);
-  const report = reporter(options, 'the leader of the store failed to expire leases or to compact its history');
+  const reporter = new Reporter(options);
+  const limit = new SizeLimit(checkMaxBytes(options), reporter, heapHeadroom);
+  const report = reporter.failures('the leader of the store failed to expire leases or to compact its history');
   let service: StoreService | null = null;
   const onRequest = (body: unknown, signal?: AbortSignal): unknown => {
     if (service === null) throw new NotLeaderError(null); // the member is still opening

@@ -1,4 +1,4 @@
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.ts';
+import type { Warner } from '../../../base/core/report.ts';
 import { MAX_BYTES } from './write.ts';
 
 /** Returns how many more bytes of heap the process may use. */
@@ -22,7 +22,7 @@ export class SizeLimit {
   /** See {@link overheadBudget}. */
   readonly budgetBytes: number;
   readonly #initialMaxBytes: number;
-  readonly #warnOnce: WarnOnce;
+  readonly #warner: Warner;
   readonly #heapHeadroom: HeapHeadroom | undefined;
   /**
    * The current limit. It never decreases. Deleted keys occupy the heap until the next garbage collection, so if the
@@ -31,11 +31,11 @@ export class SizeLimit {
   #maxBytes: number;
 
   /** @param heapHeadroom - measures the free heap, so that the limit can grow; without it the limit is fixed */
-  constructor(maxBytes: number, { log }: LogOptions, heapHeadroom?: HeapHeadroom) {
+  constructor(maxBytes: number, warner: Warner, heapHeadroom?: HeapHeadroom) {
     this.budgetBytes = overheadBudget(maxBytes);
     this.#initialMaxBytes = maxBytes;
     this.#maxBytes = maxBytes;
-    this.#warnOnce = createWarnOnce({ log });
+    this.#warner = warner;
     this.#heapHeadroom = heapHeadroom;
   }
 
@@ -46,7 +46,7 @@ export class SizeLimit {
   maxBytes(bytes: number, growth = 0): number {
     if (this.#heapHeadroom === undefined) return this.#maxBytes;
     if (bytes > this.#initialMaxBytes)
-      this.#warnOnce('large', 'store-full', () => largeStoreWarning(this.#initialMaxBytes));
+      this.#warner.warnOnce('store-full', 'large', () => largeStoreWarning(this.#initialMaxBytes));
     // Data replayed from the journal or accepted by another leader can exceed the limit. Raise the limit slightly above
     // the current size, so that small writes such as locks still succeed.
     if (bytes > this.#maxBytes) this.#raiseTo(bytes + MIB);

@@ -6,7 +6,7 @@ import { toBinary } from '../../../base/core/binary-text.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkList, checkOptionKeys } from '../../../base/core/options.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { logOptionsOf } from '../background.ts';
+import { warnerFor } from '../background.ts';
 import { checkKey, checkPrefix, checkRevision, checkSession, checkValue } from '../checks.ts';
 import type { Entry } from '../entry.ts';
 import type { Session } from '../session.ts';
@@ -69,8 +69,8 @@ export async function transact(
 ): Promise<TransactionOutcome> {
   const access = accessOf(store);
   const { if: conditions = [], then, else: otherwise = [] } = transaction;
-  checkOptionKeys('a transaction', transaction, 'if then else', logOptionsOf(store));
-  const answer = access.with({ signal: signalOf('transact', options, logOptionsOf(store)) }).transact({
+  checkOptionKeys('a transaction', transaction, 'if then else', warnerFor(store));
+  const answer = access.with({ signal: signalOf('transact', options, warnerFor(store)) }).transact({
     compare: checkList('if', conditions, 'conditions').map((condition) => toComparison(store, condition)),
     success: checkList('then', then, 'steps').map((step) => toOperation(store, step)),
     failure: checkList('else', otherwise, 'steps').map((step) => toOperation(store, step)),
@@ -119,7 +119,7 @@ export async function listAt(
 ): Promise<Listing> {
   const range = rangeOf(toBinary(checkPrefix(store, prefix)));
   const at = Number(checkRevision('revision', revision));
-  const calls = accessOf(store).with({ signal: signalOf('listAt', options, logOptionsOf(store)) });
+  const calls = accessOf(store).with({ signal: signalOf('listAt', options, warnerFor(store)) });
   const listing = readRowsPaged({ ...range, revision: at, roomBytes: accessOf(store).roomBytes }, (page) =>
     calls.range(page),
   );

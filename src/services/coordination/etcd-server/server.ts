@@ -2,7 +2,7 @@ import { isLoopback, type HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId } from '../../../base/core/node-id.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { checkListen } from '../../../io/transport/tcp/address.ts';
 import type { ReplicaNode } from '../../../replication/state/replica.ts';
 import { openGrpcServer } from '../../../traffic/rpc/grpc/server.ts';
@@ -123,7 +123,7 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
   });
   const methods = etcdMethods(calls, guard, member);
   const [reporting, stopping] = [pickOptions(options, 'onError log'), new AbortController()];
-  const onError = reporter(options, 'a call from an etcd client failed');
+  const onError = new Reporter(options).failures('a call from an etcd client failed');
   const hasLeader = (): boolean => member.hasLeader;
   const streams = new StreamTerminator(store.clock, hasLeader, stopping.signal);
   try {

@@ -1,7 +1,6 @@
 import type * as Transport from '@nats-io/transport-node';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { warn } from '../../../base/core/report.ts';
 import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.ts';
 import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.ts';
 import type { CoordinationStore } from '../store.ts';
@@ -87,7 +86,6 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
   return openAndStartStore(outline, options, async () => {
     const { link, headers, connection } = await openLink(options, settings, linkOptions);
     const { max_payload: maxPayloadBytes = Infinity } = connection.info ?? {};
-    const warnUnsafe = (message: string): void => warn(options, 'unsafe-setting', message);
     const engine = new NatsEngine({
       ...settings,
       link,
@@ -97,7 +95,6 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
       pollMs,
       maxPayloadBytes,
       hasWriteRace: hasWriteRace(connection.info),
-      warn: warnUnsafe,
     });
     return [engine, () => engine.open()];
   });

@@ -28,8 +28,6 @@ export interface NatsEngineOptions extends ServerSettings {
   readonly maxPayloadBytes: number;
   /** Whether the servers may accept both of two racing writes to a replicated key. */
   readonly hasWriteRace?: boolean;
-  /** Receives warnings about bucket settings that put data at risk. */
-  readonly warn: (message: string) => void;
 }
 
 /** The bytes of each message that are reserved for headers. */
@@ -65,7 +63,6 @@ export class NatsEngine implements StoreEngine {
   /** The keys and revisions that this process has written, by live session. */
   readonly #keysBySession = new Map<string, Map<string, bigint>>();
   readonly #waiters = new Set<Waiter>();
-  readonly #warnings = new Set<string>();
 
   constructor(options: NatsEngineOptions) {
     const { clock, callTimeoutMs, pollMs } = options;
@@ -107,14 +104,7 @@ export class NatsEngine implements StoreEngine {
       risks.push(
         'with replicas, NATS before 2.9.21 can let a write with ifRevision replace a simultaneous write without it; upgrade NATS',
       );
-    this.#warnOfRisks(risks);
-  }
-
-  #warnOfRisks(risks: readonly string[]): void {
-    for (const risk of risks) {
-      if (!this.#warnings.has(risk)) this.#options.warn(risk);
-      this.#warnings.add(risk);
-    }
+    for (const risk of risks) this.#options.reporter.warnOnce('unsafe-setting', risk);
   }
 
   #inBackground(action: (signal: AbortSignal) => Promise<unknown>): void {
@@ -127,7 +117,8 @@ export class NatsEngine implements StoreEngine {
       // Recreate the bucket if needed: its loss may be why a new session is being opened.
       const { config } = await this.#entries.open(callSignal);
       const opened = await sessions.open(callSignal, ttlMs);
-      this.#warnOfRisks(risksOf(opened.config, config.num_replicas));
+      for (const risk of risksOf(opened.config, config.num_replicas))
+        this.#options.reporter.warnOnce('unsafe-setting', risk);
       return opened;
     });
     const { id } = session;

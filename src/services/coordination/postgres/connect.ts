@@ -99,7 +99,6 @@ async function openWithPool(
     isNamed: options.schema !== undefined,
     pollMs,
     pool: await openPool({ ...settings, maxConnections, channel: schema, hint: onNotification }),
-    log: options.log,
   });
   return startStore(engine, options, () => engine.prepare());
 }

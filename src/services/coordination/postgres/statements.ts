@@ -3,7 +3,6 @@
  * conflicts, and detection of stuck writes.
  */
 import { QuorateError } from '../../../base/core/errors.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
 import { onAbort, retryTemporary } from '../../../base/waiting/index.ts';
 import { EngineCalls } from '../../../io/client/engine-calls.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
@@ -63,8 +62,6 @@ export interface PostgresSettings extends ServerSettings {
   /** Whether the user set the `schema` option. */
   readonly isNamed?: boolean;
   readonly pollMs: number;
-  /** Receives warnings about server settings that put data at risk. */
-  readonly log?: LogOptions['log'];
 }
 
 /**

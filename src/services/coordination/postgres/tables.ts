@@ -3,7 +3,6 @@
  * server is detected.
  */
 import { QuorateError } from '../../../base/core/errors.ts';
-import { warn } from '../../../base/core/report.ts';
 import type { EngineCalls } from '../../../io/client/engine-calls.ts';
 import { createUnlessOtherStore } from '../other-store.ts';
 import { needsSchemaSetup } from '../../../io/sql/postgres-errors.ts';
@@ -153,12 +152,12 @@ export class StoreTables {
   }
 
   async #prepare(send: Send): Promise<void> {
-    const { schema, isNamed = false, log } = this.#settings;
+    const { schema, isNamed = false, reporter: warner } = this.#settings;
     const table = `"${schema}".store`;
     const highestSeen = this.#highestRevision;
     const [found] = await send(`SELECT to_regclass('${table}') IS NOT NULL AS is_there`);
     const isMissing = found!['is_there'] !== true;
-    await createUnlessOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, log }, async () => {
+    await createUnlessOtherStore({ opener: 'connectPostgres', table, isNamed, query: send, warner }, async () => {
       if (isMissing) await send(createSchemaSql(schema, this.#statements.lockTimeoutMs));
     });
     let store = await this.#readStore(send);
@@ -228,7 +227,7 @@ export class StoreTables {
       skips_standby: `PostgreSQL has only asynchronous standbys: if one takes over, ${effect}; set synchronous_standby_names`,
     };
     for (const [risk, message] of Object.entries(messages))
-      if (risks?.[risk] === true) warn(this.#settings, 'unsafe-setting', message);
+      if (risks?.[risk] === true) this.#settings.reporter.warn('unsafe-setting', message);
   }
 
   close(): Promise<void> {

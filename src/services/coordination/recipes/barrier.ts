@@ -50,7 +50,7 @@ export class Barrier {
    */
   async wait(options: LockOptions = {}): Promise<void> {
     const store = this.#store;
-    const callInfo = { call: 'wait', what: `the barrier ${this.#queue.prefix}`, logging: this.#queue.logging };
+    const callInfo = { call: 'wait', what: `the barrier ${this.#queue.prefix}`, warner: this.#queue.warner };
     const abandoned = internalsOf(store).abandonedKeys;
     let ownKey: string | undefined;
     const join = async (signal: AbortSignal | undefined): Promise<void> => {

@@ -60,7 +60,7 @@ export class Election {
 
   /** Returns the current leader, or `null` if there is no leader. The answer may already be out of date. */
   async leader(options?: CallOptions): Promise<Holder | null> {
-    return this.#queue.first(signalOf('leader', options, this.#queue.logging));
+    return this.#queue.first(signalOf('leader', options, this.#queue.warner));
   }
 
   /**
@@ -76,8 +76,8 @@ export class Election {
    * released; QuorateError for a failure that waiting cannot fix, such as a wrong password
    */
   async run(work: (grant: Grant) => unknown, options: CallOptions = {}): Promise<void> {
-    const { store, logging } = this.#queue;
-    const callerSignal = signalOf('run', options, logging);
+    const { store, warner } = this.#queue;
+    const callerSignal = signalOf('run', options, warner);
     const { draining, closed } = internalsOf(store);
     // A task or a lock's function may still start an election while the store drains.
     const ends = [callerSignal, draining.signal.aborted ? undefined : draining.signal, closed.signal];
@@ -148,7 +148,7 @@ export class Election {
    * Rejects when the signal aborts or the store closes.
    */
   async *observe(options: CallOptions = {}): AsyncGenerator<Holder | null, never, undefined> {
-    const signal = signalOf('observe', options, this.#queue.logging);
+    const signal = signalOf('observe', options, this.#queue.warner);
     const { store, prefix } = this.#queue;
     let successors: Holder[] = [];
     // New candidates queue behind the known ones, so the next known candidate is the leader if its key still exists.

@@ -4,7 +4,7 @@
  */
 import { describeValue, MalformedError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { type LogOptions, Reporter, type Warner } from '../../../base/core/report.ts';
 import { unlessAborted, holdProcessUntil } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -92,7 +92,7 @@ export class IdBlocks {
   readonly #size: number;
   readonly #first: number;
   readonly #hasFirstOption: boolean;
-  readonly #logging: LogOptions;
+  readonly #warner: Warner;
   readonly #mayLoseWrites: boolean;
   /** The end of the last block that this process took. */
   #reservedEnd = 0;
@@ -111,12 +111,12 @@ export class IdBlocks {
     this.#size = checkNumber('size', size, { min: 1, max: 1_000_000_000 });
     this.#first = checkNumber('first', first, { min: 0 });
     this.#hasFirstOption = options.first !== undefined;
-    this.#logging = { log: options.log ?? internalsOf(store).log };
+    this.#warner = new Reporter({ log: options.log ?? internalsOf(store).log });
     this.#mayLoseWrites = store.caps.fencing === 'none' && !unsafe;
     if (!this.#mayLoseWrites) return;
     if (this.#hasFirstOption) throw this.#unsafeError(`count from first (${first})`, 'leave out first, ');
     const problem = `${store.engine} may lose writes, so the ids of ${JSON.stringify(name)} follow the clock (16 digits)`;
-    warn(this.#logging, 'no-fencing', `${problem}; keep the clocks synchronized, or ids can repeat after a failover`);
+    this.#warner.warn('no-fencing', `${problem}; keep the clocks synchronized, or ids can repeat after a failover`);
   }
 
   /**
@@ -125,7 +125,7 @@ export class IdBlocks {
    * @throws whatever {@link IdBlocks.take} throws, when a new block is needed
    */
   async next(options?: CallOptions): Promise<number> {
-    const signal = signalOf('next', options, this.#logging);
+    const signal = signalOf('next', options, this.#warner);
     for (;;) {
       const { first, last } = this.#block;
       if (first <= last) {
@@ -155,10 +155,7 @@ export class IdBlocks {
    * @throws OverloadedError when all numbers are used up
    */
   async take(options?: CallOptions): Promise<IdBlock> {
-    return holdProcessUntil(
-      this.#store.clock,
-      this.#reserveBlock({ signal: signalOf('take', options, this.#logging) }),
-    );
+    return holdProcessUntil(this.#store.clock, this.#reserveBlock({ signal: signalOf('take', options, this.#warner) }));
   }
 
   async #reserveBlock(options: CallOptions): Promise<IdBlock> {
@@ -177,7 +174,7 @@ export class IdBlocks {
       if ((await nullOnError('conflict', put)) === null) continue; // another process was faster
       this.#reservedEnd = Math.max(this.#reservedEnd, end);
       // A counter that is new or long unused looks the same as one that the backup lacks.
-      if (!mayJump && skipped >= RESTORE_GAP) warn(this.#logging, 'went-back', this.#describeRestore(first));
+      if (!mayJump && skipped >= RESTORE_GAP) this.#warner.warn('went-back', this.#describeRestore(first));
       return { first, last: end - 1 };
     }
   }

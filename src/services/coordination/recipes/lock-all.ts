@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { asRefusal } from '../../../base/core/interruption.ts';
 import { checkList } from '../../../base/core/options.ts';
 import { linkAbort, withAnySignal } from '../../../base/waiting/index.ts';
-import { logOptionsOf } from '../background.ts';
+import { warnerFor } from '../background.ts';
 import { internalsOf } from '../internals.ts';
 import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.ts';
 import { LockTicket, unlessClosing, type Grant } from './grant.ts';
@@ -92,7 +92,7 @@ export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): 
       countFree: (signal) => countFree(ordered, signal),
       take: (onRefused) => takeAll<null>(callerSignal, (lock, signal) => lock[INTERNALS].tryTake(signal, onRefused)),
     });
-  const callInfo = { call: 'lockAll', what: description, logging: logOptionsOf(store) };
+  const callInfo = { call: 'lockAll', what: description, warner: warnerFor(store) };
   return withLockOptions(store, callInfo, options, wait, tryTakeAll).then((heldLocks) =>
     unlessClosing(store, heldLocks),
   );

@@ -43,6 +43,6 @@ export class Mutex extends QueueLock {
    * Returns the current holder, or `null` if the lock is free. For display only: the answer may already be out of date.
    */
   async holder(options?: CallOptions): Promise<Holder | null> {
-    return this.#queue.first(signalOf('holder', options, this.#queue.logging));
+    return this.#queue.first(signalOf('holder', options, this.#queue.warner));
   }
 }

@@ -2,11 +2,11 @@ import { OverloadedError } from '../../../base/core/errors.ts';
 import { asRefusal } from '../../../base/core/interruption.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
-import { type LogOptions, type Report } from '../../../base/core/report.ts';
+import type { Report, Warner } from '../../../base/core/report.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { logOptionsOf, createStoreReporter, reportUnlessOutage } from '../background.ts';
+import { warnerFor, createStoreReporter, reportUnlessOutage } from '../background.ts';
 import { checkName, requireFencing } from '../checks.ts';
 import type { Entry } from '../entry.ts';
 import type { CoordinationStore } from '../store.ts';
@@ -54,7 +54,7 @@ export class NodeNumbers {
   readonly #count: number;
   readonly #ttlMs: number;
   readonly #owner: string;
-  readonly #logging: LogOptions;
+  readonly #warner: Warner;
   readonly #report: Report;
 
   /**
@@ -66,7 +66,7 @@ export class NodeNumbers {
     checkOptionKeys('NodeNumbers', options, 'count ttlMs owner unsafe onError log');
     requireFencing(store, unsafe);
     this.#store = store;
-    this.#logging = logOptionsOf(store, options);
+    this.#warner = warnerFor(store, options);
     this.#prefix = `numbers/${checkName(name)}/`;
     this.#count = checkNumber('count', count, { min: 1, max: 65_536 });
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
@@ -82,7 +82,7 @@ export class NodeNumbers {
    * @throws QuorateError with code `unavailable` when the engine cannot be reached
    */
   async take(options?: CallOptions): Promise<NodeNumber> {
-    const callerSignal = signalOf('take', options, this.#logging);
+    const callerSignal = signalOf('take', options, this.#warner);
     const taking = retryWhenLost(this.#store, callerSignal, async () => {
       const session = await sharedSession(this.#store, this.#ttlMs, callerSignal);
       return session.use(callerSignal, (signal) => this.#acquireNumber(session, signal));

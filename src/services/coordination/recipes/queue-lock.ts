@@ -4,7 +4,6 @@
  * `QueuePosition`.
  */
 import { INTERNALS } from '../../../base/core/copies.ts';
-import { warnerOf } from '../../../base/core/report.ts';
 import { after } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { Entry } from '../entry.ts';
@@ -87,7 +86,7 @@ export class QueueLock {
   lock(options: LockOptions = {}): Promise<Grant> {
     return withLockOptions(
       this.store,
-      { call: 'lock', what: `the lock ${this.prefix}`, logging: this.#queue.logging },
+      { call: 'lock', what: `the lock ${this.prefix}`, warner: this.#queue.warner },
       options,
       (signal) => this.#wait(signal),
       (signal) => this.tryLock({ signal }),
@@ -99,7 +98,7 @@ export class QueueLock {
    * after a lost response.
    */
   async tryLock(options?: CallOptions): Promise<Grant | null> {
-    const signal = signalOf('tryLock', options, this.#queue.logging);
+    const signal = signalOf('tryLock', options, this.#queue.warner);
     return tryInRound(this.store, this.#queue.kindOf(this.#kind), {
       signal,
       countFree: (sharedSignal) => this.#countFree(sharedSignal),
@@ -170,9 +169,9 @@ export class QueueLock {
     const holder = await this.#queue.first(signal).catch(() => null); // the session reports outages
     if (holder === null || !readers.includes(holder.key)) return;
     const problem = `a call has waited ${NESTED_READ_WARNING_MS} ms for ${this.prefix}, which this process holds for reading`;
-    warnerOf(this.#queue.logging)(
-      problem,
+    this.#queue.warner.warnOnce(
       'timeout',
+      problem,
       () => `${problem}; locks are not reentrant, so look for a nested call`,
     );
   }

@@ -1,9 +1,9 @@
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { asRefusal } from '../../../base/core/interruption.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import type { Report, ReportOptions, Warner } from '../../../base/core/report.ts';
 import { holdProcess, observeOrigin } from '../../../base/waiting/index.ts';
-import { logOptionsOf, createStoreReporter } from '../background.ts';
+import { warnerFor, createStoreReporter } from '../background.ts';
 import { requireFencing } from '../checks.ts';
 import type { Entry } from '../entry.ts';
 import { internalsOf } from '../internals.ts';
@@ -93,7 +93,7 @@ export class Queue {
   /** The prefix of all keys of the queue. */
   readonly prefix: string;
   readonly report: Report;
-  readonly logging: LogOptions;
+  readonly warner: Warner;
   readonly #ttlMs: number;
   readonly #owner: string;
 
@@ -105,7 +105,7 @@ export class Queue {
     const { ttlMs = 15_000, owner = '', unsafe = false } = options;
     requireFencing(store, unsafe);
     this.store = store;
-    this.logging = logOptionsOf(store, options);
+    this.warner = warnerFor(store, options);
     this.prefix = prefix;
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#owner = owner;

@@ -2,7 +2,7 @@ import { PeerWaits } from '../../../traffic/members/peer-waits.ts';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { throwIfInterrupted } from '../../../base/core/interruption.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
-import type { LogOptions, Report } from '../../../base/core/report.ts';
+import type { Report, Warner } from '../../../base/core/report.ts';
 import {
   linkAbort,
   onAbort,
@@ -28,7 +28,8 @@ const LISTING_MS = 250;
 const MAX_NOTICE_MS = 5000;
 
 /** Options of {@link Registration.open}. */
-interface RegistrationOptions extends LogOptions {
+interface RegistrationOptions {
+  readonly warner: Warner;
   /** The key prefix of the service. */
   readonly prefix: string;
   readonly ttlMs: number;
@@ -68,7 +69,7 @@ export class Registration implements AsyncDisposable {
     options: RegistrationOptions,
     signal: AbortSignal | undefined,
   ): Promise<Registration> {
-    const registration = new Registration(store, checkOwnInstance(instance, options), options);
+    const registration = new Registration(store, checkOwnInstance(instance, options.warner), options);
     const unlink = linkAbort(registration.#shutdown, [signal]);
     try {
       const { signal: shutdown } = registration.#shutdown;
@@ -105,9 +106,9 @@ export class Registration implements AsyncDisposable {
    * @throws InvalidOptionError; QuorateError with code `too-large`; ClosedError
    */
   async update(changes: Partial<RegisteredInstance>, options: CallOptions = {}): Promise<void> {
-    const { signal } = checkOptionKeys('update', options, 'signal', this.#options);
+    const { signal } = checkOptionKeys('update', options, 'signal', this.#options.warner);
     throwIfInterrupted(this.#shutdown.signal);
-    const instance = checkOwnInstance({ ...this.#instance, ...changes }, this.#options);
+    const instance = checkOwnInstance({ ...this.#instance, ...changes }, this.#options.warner);
     checkValue(this.#store, JSON.stringify(instance));
     this.#instance = instance;
     this.#notifyChange();

@@ -1,10 +1,10 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import type { Report, ReportOptions, Warner } from '../../../base/core/report.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { EndpointSource } from '../../../traffic/members/member-source.ts';
-import { logOptionsOf, createStoreReporter, WATCH_FAILED } from '../background.ts';
+import { warnerFor, createStoreReporter, WATCH_FAILED } from '../background.ts';
 import { checkName } from '../checks.ts';
 import type { CoordinationStore, WatchEvent } from '../store.ts';
 import { signalOf } from '../waits.ts';
@@ -48,7 +48,7 @@ export class Registry implements ServiceRegistry {
   readonly #store: CoordinationStore;
   readonly #ttlMs: number;
   readonly #report: Report;
-  readonly #logging: LogOptions;
+  readonly #warner: Warner;
   readonly #reportWatch: Report;
 
   /** @throws InvalidOptionError */
@@ -58,7 +58,7 @@ export class Registry implements ServiceRegistry {
     if (candidate.list === undefined && candidate.watch === undefined && candidate.openSession === undefined)
       throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
-    this.#logging = logOptionsOf(store, options);
+    this.#warner = warnerFor(store, options);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });
     this.#report = createStoreReporter(store, options, 'a registration failed and is retried');
     this.#reportWatch = createStoreReporter(store, options, WATCH_FAILED);
@@ -73,13 +73,13 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   async register(service: string, instance: ServiceInstance, options: CallOptions = {}): Promise<Registration> {
-    const settings = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#report, log: this.#logging.log };
-    return Registration.open(this.#store, instance, settings, signalOf('register', options, this.#logging));
+    const settings = { prefix: prefixOf(service), ttlMs: this.#ttlMs, onError: this.#report, warner: this.#warner };
+    return Registration.open(this.#store, instance, settings, signalOf('register', options, this.#warner));
   }
 
   /** Lists the instances of a service, sorted by address. */
   async list(service: string, options?: CallOptions): Promise<readonly RegisteredInstance[]> {
-    const { entries } = await this.#store.list(prefixOf(service), { signal: signalOf('list', options, this.#logging) });
+    const { entries } = await this.#store.list(prefixOf(service), { signal: signalOf('list', options, this.#warner) });
     return new Instances().replace(entries).list();
   }
 
@@ -89,7 +89,7 @@ export class Registry implements ServiceRegistry {
    */
   watch(service: string, options: CallOptions = {}): AsyncIterableIterator<readonly RegisteredInstance[]> {
     const prefix = prefixOf(service);
-    return stoppable(signalOf('watch', options, this.#logging), (signal) => this.#follow(prefix, signal));
+    return stoppable(signalOf('watch', options, this.#warner), (signal) => this.#follow(prefix, signal));
   }
 
   /**
@@ -100,7 +100,7 @@ export class Registry implements ServiceRegistry {
    * @throws InvalidOptionError
    */
   endpoints(service: string, options: RegistryEndpointsOptions = {}): EndpointSource {
-    const { graceMs = 15_000 } = checkOptionKeys('endpoints', options, 'signal graceMs', this.#logging);
+    const { graceMs = 15_000 } = checkOptionKeys('endpoints', options, 'signal graceMs', this.#warner);
     checkNumber('graceMs', graceMs, { min: 0, integer: false });
     const prefix = prefixOf(service);
     const settings = { clock: this.#store.clock, graceMs, signal: checkSignal(options.signal) };

@@ -88,13 +88,13 @@ export class Semaphore {
       permit.setReporter(this.#permits.report);
       return unlessClosing(this.#store, permit);
     };
-    const callInfo = { call: 'acquire', what, logging: this.#permits.logging };
+    const callInfo = { call: 'acquire', what, warner: this.#permits.warner };
     return withLockOptions(this.#store, callInfo, options, wait, (signal) => this.tryAcquire({ signal }));
   }
 
   /** Takes a permit if one is free; otherwise resolves with null. Retries only after a lost response. */
   async tryAcquire(options?: CallOptions): Promise<Grant | null> {
-    const callerSignal = signalOf('tryAcquire', options, this.#permits.logging);
+    const callerSignal = signalOf('tryAcquire', options, this.#permits.warner);
     const isGranted = async ({ place, signal }: QueuePosition): Promise<boolean> =>
       (await this.#filterPermitHolders([place], signal)).length > 0;
     const waitsThroughOutages = false;

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkRecord } from '../../../base/core/options.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
+import type { Warner } from '../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { Endpoint } from '../../../traffic/members/endpoint.ts';
@@ -43,9 +43,9 @@ const WILDCARD_ADDRESS = /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/;
  */
 export function checkOwnInstance(
   instance: ServiceInstance & { readonly isDraining?: boolean },
-  owner: LogOptions = {},
+  warner?: Warner,
 ): RegisteredInstance {
-  checkOptionKeys('a service instance', instance, 'address weight zone version metadata isDraining', owner);
+  checkOptionKeys('a service instance', instance, 'address weight zone version metadata isDraining', warner);
   const checked = checkInstance(instance);
   if (WILDCARD_ADDRESS.test(checked.address))
     throw new InvalidOptionError(

@@ -5,7 +5,7 @@ import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { ClosedError, InvalidOptionError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { isCount } from '../../../base/core/parsing.ts';
-import { warnerOf, type LogOptions, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, type Warner, Reporter } from '../../../base/core/report.ts';
 import { linkAbort, waitAtMost, holdProcessUntil } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -109,7 +109,9 @@ export class Settings<Value> {
   readonly #cacheAfterMs: number;
   readonly #lastSeen: LastSeenCache;
   readonly #report: Report;
-  readonly #owner: LogOptions & { readonly what: string };
+  /** Names the settings in warnings. */
+  readonly #subject: string;
+  readonly #warner: Warner;
   readonly #reportWatch: Report;
   #lastValidText: string | undefined;
   /** The last invalid settings that were reported, so that each read does not report them again. */
@@ -120,7 +122,8 @@ export class Settings<Value> {
     const { historyLimit = 20, cacheAfterMs = 2000, cache } = options;
     checkOptionKeys('Settings', options, 'initial check historyLimit cache cacheAfterMs onError log');
     this.#store = store;
-    this.#owner = { what: `the settings ${name}`, log: options.log ?? internalsOf(store).log };
+    this.#subject = `the settings ${name}`;
+    this.#warner = new Reporter({ log: options.log ?? internalsOf(store).log });
     this.#prefix = `settings/${checkName(name)}/`;
     this.#key = `${this.#prefix}current`;
     this.#initial = copyData(options.initial);
@@ -142,7 +145,7 @@ export class Settings<Value> {
    */
   async get(options?: CallOptions): Promise<SettingsVersion<Value>> {
     const controller = new AbortController();
-    const unlink = linkAbort(controller, [signalOf('get', options, this.#owner)]);
+    const unlink = linkAbort(controller, [signalOf('get', options, this.#warner)]);
     const request = this.#store.get(this.#key, { signal: controller.signal });
     const limit = { clock: this.#store.clock, timeoutMs: this.#lastSeen.hasCache ? this.#cacheAfterMs : Infinity };
     try {
@@ -199,8 +202,8 @@ export class Settings<Value> {
   #warnOfMissing(value: unknown): void {
     const fields = missingFields(this.#initial, value).map((path) => path.join('.'));
     if (fields.length === 0) return;
-    const message = `${this.#owner.what} were stored by an older quorate without ${fields.join(', ')}, which initial has; call set once, with the fields that you need`;
-    warnerOf(this.#owner)(message, 'invalid-option', () => message);
+    const message = `${this.#subject} were stored by an older quorate without ${fields.join(', ')}, which initial has; call set once, with the fields that you need`;
+    this.#warner.warnOnce('invalid-option', message);
   }
 
   async #fromCache(): Promise<SettingsVersion<Value> | null> {
@@ -220,7 +223,7 @@ export class Settings<Value> {
    * @throws whatever `check` throws; QuorateError with code `conflict` when `ifVersion` is not the current version
    */
   async set(value: Value, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
-    const { signal } = checkOptionKeys('set', options, SET_OPTION_KEYS, this.#owner);
+    const { signal } = checkOptionKeys('set', options, SET_OPTION_KEYS, this.#warner);
     const { checked, stored } = checkForStorage(copyData(value), this.#check);
     const isTyped = !this.#hasCheck || !isRestored(stored, checked, this.#check);
     const dated = copyAsStored('value', stored, isTyped);
@@ -262,8 +265,8 @@ export class Settings<Value> {
   }
 
   #warnOfOverwrite(version: number): void {
-    const message = `version ${version} of ${this.#owner.what}, which check refuses, was replaced; if a newer release set it, roll back to it there`;
-    warnerOf(this.#owner)(message, 'conflict', () => message);
+    const message = `version ${version} of ${this.#subject}, which check refuses, was replaced; if a newer release set it, roll back to it there`;
+    this.#warner.warnOnce('conflict', message);
   }
 
   /** Versions are zero-padded, so that the oldest are listed first. */
@@ -284,7 +287,7 @@ export class Settings<Value> {
 
   /** Returns the kept versions as they were stored, newest first, including the current one. */
   async history(options?: CallOptions): Promise<readonly SettingsVersion<unknown>[]> {
-    const { entries } = await this.#store.list(this.#prefix, { signal: signalOf('history', options, this.#owner) });
+    const { entries } = await this.#store.list(this.#prefix, { signal: signalOf('history', options, this.#warner) });
     const versions = new Map(
       entries.map((entry) => {
         const { omitted: _, ...version } = parseVersion(entry);
@@ -304,7 +307,7 @@ export class Settings<Value> {
    */
   async rollback(version: number, options: SetOptions = {}): Promise<SettingsVersion<Value>> {
     checkNumber('version', version, { min: 0 });
-    const { signal } = checkOptionKeys('rollback', options, SET_OPTION_KEYS, this.#owner);
+    const { signal } = checkOptionKeys('rollback', options, SET_OPTION_KEYS, this.#warner);
     const setOptions = { note: `rollback to version ${version}`, ...pickOptions(options, SET_OPTION_KEYS) };
     if (version === 0) return this.set(this.#initial, setOptions);
     // Store the old value unchanged, since `check` may strip the fields of a newer release.
@@ -330,7 +333,7 @@ export class Settings<Value> {
    * or cached settings.
    */
   watch(options: CallOptions = {}): AsyncIterableIterator<SettingsVersion<Value>> {
-    return stoppable(signalOf('watch', options, this.#owner), (signal) => this.#follow(signal));
+    return stoppable(signalOf('watch', options, this.#warner), (signal) => this.#follow(signal));
   }
 
   async *#follow(signal: AbortSignal): AsyncGenerator<SettingsVersion<Value>, void> {

@@ -1,6 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { warn } from '../../../base/core/report.ts';
 import { checkServerOptions } from '../../../io/client/settings.ts';
 import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess } from '../../../io/redis/address.ts';
 import { loadRedis } from '../../../io/redis/connection.ts';
@@ -63,14 +62,13 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
   return startStore(engine, options, async () => {
     await engine.readRevision();
     if (await engine.isReplica())
-      warn(
-        options,
+      settings.reporter.warn(
         'unsafe-setting',
         'this Redis is a replica, so reads and watches may get old data; connect to the primary',
       );
     const policy = await engine.evictionPolicy();
     if (policy === null) return;
     const problem = `Redis has maxmemory-policy ${policy}, so it throws away locks and entries when it is full`;
-    warn(options, 'unsafe-setting', `${problem}; set it to noeviction`);
+    settings.reporter.warn('unsafe-setting', `${problem}; set it to noeviction`);
   });
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { reporter } from '../../../base/core/report.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import type { Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
@@ -58,7 +58,7 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
     table: `${checkTable('prefix', prefix)}_head`,
     isNamed: options.prefix !== undefined,
     query: (text) => database.connection((query) => query(text)),
-    log: options.log,
+    warner: new Reporter(options),
   };
   const connections = { database: checkDatabase(database), listen: undefined, log: options.log };
   if (database.dialect !== 'postgres') return sqlStoreOn(connections, { ...options, prefix });
@@ -77,7 +77,7 @@ export function sqlStoreOn(
   const engine = new SqlStoreEngine(connections, {
     prefix,
     clock: options.clock ?? systemClock,
-    report: reporter(options, 'the store has lost data'),
+    report: new Reporter(options).failures('the store has lost data'),
     ...(aroundCreation && { aroundCreation }),
     ...(pollMs !== undefined && { pollMs: checkNumber('pollMs', pollMs, { min: 1 }) }),
     ...(callTimeoutMs !== undefined && { callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }) }),

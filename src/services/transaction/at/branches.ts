@@ -4,7 +4,7 @@
  */
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
-import { resolveLogOption, type LogOptions } from '../../../base/core/report.ts';
+import { type LogOptions, Reporter } from '../../../base/core/report.ts';
 import type { Database, SqlDialect } from '../../../io/sql/database.ts';
 import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.ts';
 import type { Query } from '../../../io/sql/query.ts';
@@ -67,12 +67,11 @@ export class AtBranches {
   /** @throws InvalidOptionError */
   constructor(database: Database, options: AtOptions = {}) {
     checkOptionKeys('AtBranches', options, 'table log');
-    const { table = 'quorate_fence', log: logger } = options;
-    resolveLogOption(options);
+    const { table = 'quorate_fence' } = options;
     this.#database = database;
     this.#fence = new BranchFence(database, { table });
     this.#dialect = dialects[database.dialect];
-    this.#installer = new Installer(database, this.#dialect, { fenceTable: table, log: logger });
+    this.#installer = new Installer(database, this.#dialect, { fenceTable: table, warner: new Reporter(options) });
     this.#schemaWatch = new SchemaWatch(database, this.#dialect, this.#installer);
     const names = (name: string): string[] => [`transaction_id ${name} NOT NULL`, `branch ${name} NOT NULL`];
     const log = new SqlTable(

@@ -3,7 +3,7 @@
  * (images) of changed rows, a lock table, and the triggers that fill both.
  */
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
+import type { Warner } from '../../../base/core/report.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { classifySqlError, fullReasonOf, isForbidden } from '../../../io/sql/errors.ts';
 import { isRecordedTable } from '../../../io/sql/format.ts';
@@ -18,7 +18,8 @@ import { describeTable, hasChangedColumns, type TableDescription } from './track
 import { isWrittenByUndoAwareTrigger, triggerHazards } from './user-triggers.ts';
 
 /** Options of an {@link Installer}. */
-export interface InstallerOptions extends LogOptions {
+export interface InstallerOptions {
+  readonly warner: Warner;
   /** The table of the branch fence, to which every branch writes. */
   readonly fenceTable: string;
 }
@@ -83,7 +84,7 @@ export class Installer {
   }
 
   warn(message: string): void {
-    warn(this.#options, 'inexact-undo', message);
+    this.#options.warner.warn('inexact-undo', message);
   }
 
   /** Collects a table and all installable tables that its changes cascade to, with their problems. */

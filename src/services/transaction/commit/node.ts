@@ -2,7 +2,7 @@ import { copyData } from '../../../base/core/copy-data.ts';
 import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter, type Report } from '../../../base/core/report.ts';
+import { type Report, Reporter, type Warner } from '../../../base/core/report.ts';
 import { systemSeed } from '../../../base/core/system.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
 import { Lifetime } from '../../../base/waiting/lifetime.ts';
@@ -109,6 +109,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
   /** The pending calls by transaction. A retry whose transaction already has a call gets a key of its own. */
   readonly #calls: OpenCalls<string | symbol, CommitCall>;
   readonly #report: Report;
+  readonly #warner: Warner;
   /**
    * The results of `commit` calls since this node opened. {@link outcome} needs them, because the protocols do not
    * store most aborts.
@@ -129,7 +130,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     const resolved = resolveCommitNodeOptions(options);
     const { transport, group, participant, protocol } = resolved;
     const state = protocol.initialState(transport.id);
-    const report = reporter(resolved, 'a checkpoint of the journal failed');
+    const reporter = new Reporter(resolved);
+    const report = reporter.failures('a checkpoint of the journal failed');
     const guard = protocol.acceptors && new OptionGuard(resolved, memberListCheck(protocol.acceptors, 'acceptors'));
     const journal = await CommitJournal.recover(resolved.journal, group, protocol, state, report, guard);
     const prepared = [...((await participant.prepared?.()) ?? [])].map(checkTransaction);
@@ -139,12 +141,13 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
       guard?.requireUnchanged('open it with the earlier list until its open transactions have ended');
     if (journal.wasEmpty && prepared.length > 0) throw emptyJournalError(transport.id, prepared);
     if (journal.wasEmpty && participant.prepared !== undefined) await journal.markUsed();
-    return new CommitNode(resolved, journal, state, prepared);
+    return new CommitNode(resolved, reporter, journal, state, prepared);
   }
 
   /** @param preparedTransactions - the names of the transactions that the participant has prepared */
   private constructor(
     options: ResolvedCommitNodeOptions,
+    reporter: Reporter,
     journal: CommitJournal,
     state: unknown,
     preparedTransactions: string[],
@@ -154,7 +157,8 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     this.#options = options;
     this.#state = state;
     this.#journal = journal;
-    this.#report = reporter(options, 'a commit node has a problem');
+    this.#warner = reporter;
+    this.#report = reporter.failures('a commit node has a problem');
     this.#calls = new OpenCalls(clock, 'the commit', callTimeoutMs);
     const report: ReportProblem = (transaction, error) =>
       callListeners(() => {
@@ -209,7 +213,7 @@ export class CommitNode extends Emitter<CommitNodeEvents> implements AsyncDispos
     options?: CommitCallOptions,
   ): Promise<CommitDecision> {
     this.#driver.requireOpen();
-    checkOptionKeys('commit', options, 'signal retry', this.#options);
+    checkOptionKeys('commit', options, 'signal retry', this.#warner);
     if (this.#lifetime.isStopping) throw new ClosedError('the node');
     const command = {
       type: 'commit',

@@ -168,7 +168,7 @@ export class Coordinator implements AsyncDisposable {
     wait: (signal?: AbortSignal) => Promise<unknown>,
   ): Promise<unknown> {
     this.#waiters.requireCapacity();
-    const signal = checkSignal(checkOptionKeys(call, options, 'signal', this.#options)?.signal);
+    const signal = checkSignal(checkOptionKeys(call, options, 'signal', this.#options.warner)?.signal);
     this.#listen();
     const ended = this.#calls.track(unlessAborted(wait(signal), signal));
     return holdProcessUntil(this.#options.clock, ended).catch(rethrowToCaller);
@@ -302,7 +302,7 @@ export class Coordinator implements AsyncDisposable {
     this.#lifetime.requireOpen();
     checkStepName(name, 'an event');
     const { clock } = this.#options;
-    const { id: eventId } = checkOptionKeys('send', options, 'id', this.#options);
+    const { id: eventId } = checkOptionKeys('send', options, 'id', this.#options.warner);
     if (eventId !== undefined) checkName('id', eventId);
     const result = encodeInput(value, `the event ${name}`);
     const event =

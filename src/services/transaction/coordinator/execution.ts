@@ -116,7 +116,7 @@ export class Execution {
   run(input: unknown): Promise<ExecutionEnd> {
     if (this.#interruption !== null) return this.#ended.promise;
     const host = { step: this.#callStep, wait: this.#callWait, continueAsNew: this.#continueAsNew };
-    const step = createSagaStep(host, this.#ledger.history.version, this.#settings);
+    const step = createSagaStep(host, this.#ledger.history.version, this.#settings.warner);
     const result = (async () => this.#definition.run(step, input) as unknown)();
     result.then((value) => this.#onReturn(value)).catch((error: unknown) => this.#onThrow(error));
     return this.#ended.promise;

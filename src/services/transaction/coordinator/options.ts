@@ -2,7 +2,7 @@ import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter, type LogOptions, type ReportOptions } from '../../../base/core/report.ts';
+import { type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { checkStore, type TransactionStore } from '../store/store.ts';
 import type { AnySaga } from './saga.ts';
@@ -77,7 +77,7 @@ export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, '
   /** Waits for the end of the event loop turn, together with the coordinator's other sagas. */
   readonly nextTurn: () => Promise<void>;
   /** Receives warnings about unknown options. */
-  readonly log: LogOptions['log'];
+  readonly warner: Warner;
 }
 
 const OPTION_KEYS = 'store maxRunning maxWaiting leaseMs pollMs keepMs onProblem clock random onError log';
@@ -93,6 +93,13 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
   const { store, random = systemRandom, clock = systemClock } = options;
   const { maxRunning = 1000, maxWaiting = 10_000, leaseMs = 10_000, pollMs = 1000, keepMs = 7 * 86_400_000 } = options;
   checkNumber('leaseMs', leaseMs, { min: 100 });
+  const { onProblem } = options;
+  const reporter = new Reporter<[string | null]>(options);
+  const problemReporter = (event: string): ReportProblem => {
+    if (onProblem) return (id, message) => callListeners(() => onProblem({ id, message }));
+    const report = reporter.failures(event, (id) => (id === null ? {} : { transaction: id }));
+    return (id, _, error) => report(error, id);
+  };
   return {
     store: checkStore(store),
     maxRunning: checkNumber('maxRunning', maxRunning, { min: 1 }),
@@ -104,16 +111,16 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
     nextTurn: sharedTurn(clock),
     random,
     report: {
-      store: problemReporter(options, 'the store of transactions does not answer'),
-      write: problemReporter(options, 'the progress of a transaction was not stored'),
-      attention: problemReporter(options, 'a transaction is stuck'),
-      missing: problemReporter(options, 'a saga is missing'),
-      full: problemReporter(options, 'a coordinator stays full'),
-      lost: problemReporter(options, 'the claim of a transaction was lost'),
-      unread: problemReporter(options, 'a saga ended with unread events'),
-      aborted: problemReporter(options, 'a saga was aborted unexpectedly'),
+      store: problemReporter('the store of transactions does not answer'),
+      write: problemReporter('the progress of a transaction was not stored'),
+      attention: problemReporter('a transaction is stuck'),
+      missing: problemReporter('a saga is missing'),
+      full: problemReporter('a coordinator stays full'),
+      lost: problemReporter('the claim of a transaction was lost'),
+      unread: problemReporter('a saga ended with unread events'),
+      aborted: problemReporter('a saga was aborted unexpectedly'),
     },
-    log: options.log,
+    warner: reporter,
   };
 }
 
@@ -136,11 +143,4 @@ export function checkSagas(sagas: readonly AnySaga[]): readonly AnySaga[] {
   const duplicate = names.find((name, index) => names.indexOf(name) !== index);
   if (duplicate !== undefined) throw new InvalidOptionError('sagas', duplicate, 'a list without duplicate names');
   return definitions;
-}
-
-function problemReporter(options: CoordinatorOptions, event: string): ReportProblem {
-  const { onProblem } = options;
-  const report = reporter<[string | null]>(options, event, (id) => (id === null ? {} : { transaction: id }));
-  if (!onProblem) return (id, _, error) => report(error, id);
-  return (id, message) => callListeners(() => onProblem({ id, message }));
 }

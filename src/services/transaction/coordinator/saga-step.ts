@@ -1,7 +1,7 @@
 /** Builds the `step` function that a saga receives. It validates each call, and passes it to the saga's execution. */
 import { ClosedError, InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
+import type { Warner } from '../../../base/core/report.ts';
 import { checkName } from '../../../io/sql/table.ts';
 import type { ChildCall } from './children.ts';
 import { isSaga } from './options.ts';
@@ -26,7 +26,7 @@ export interface SagaStepHost {
 }
 
 /** Creates the first argument of a saga's function. */
-export function createSagaStep(host: SagaStepHost, version: number, logging: LogOptions): SagaStep {
+export function createSagaStep(host: SagaStepHost, version: number, warner: Warner): SagaStep {
   let isInboxClosed = false;
   const waitForEvent = (call: StepCall, wait: Wait): void => {
     if (isInboxClosed) throw new ClosedError('the inbox of the saga');
@@ -35,7 +35,7 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
   const step = (name: string, action: unknown, options: FunctionStepOptions<unknown> = {}) =>
     createStepPromise((call) => {
       checkStepName(name);
-      checkOptionKeys('step', options, 'pivot maxAttempts timeoutMs isFinal undo cancelOn', logging);
+      checkOptionKeys('step', options, 'pivot maxAttempts timeoutMs isFinal undo cancelOn', warner);
       const { timeoutMs = Infinity, cancelOn, pivot } = options;
       if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
       if (cancelOn !== undefined) checkEventNames('cancelOn', cancelOn);
@@ -49,7 +49,7 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
       createStepPromise((call) => {
         checkStepName(name);
         if (!isSaga(definition)) throw new InvalidOptionError('the child', definition, 'created by saga()');
-        const { id, undo } = checkOptionKeys('child', options, 'id undo', logging);
+        const { id, undo } = checkOptionKeys('child', options, 'id undo', warner);
         if (id !== undefined) checkName('id', id);
         const child = { definition, id, input: encodeInput(input) };
         host.step(call, name, () => {}, undo === undefined ? {} : { undo }, child);
@@ -57,12 +57,12 @@ export function createSagaStep(host: SagaStepHost, version: number, logging: Log
     sleep: (name: string, ms: number) => createStepPromise((call) => host.wait(call, checkWait('sleep', name, ms))),
     event: (name: string, options: { readonly timeoutMs?: number } = {}) =>
       createStepPromise((call) => {
-        const { timeoutMs = Infinity } = checkOptionKeys('event', options, 'timeoutMs', logging);
+        const { timeoutMs = Infinity } = checkOptionKeys('event', options, 'timeoutMs', warner);
         waitForEvent(call, checkWait('event', name, timeoutMs));
       }),
     select: (options: SagaSelectOptions) =>
       createStepPromise((call) => {
-        checkOptionKeys('select', options, 'events timeoutMs untilAgeMs', logging);
+        checkOptionKeys('select', options, 'events timeoutMs untilAgeMs', warner);
         const resolve = (events: unknown): void => call.resolve((events as unknown[])[0] ?? null);
         waitForEvent({ ...call, resolve }, checkSelect(options));
       }),

@@ -1,7 +1,7 @@
 import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { asBuiltIn, markOperation, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.ts';
@@ -91,8 +91,7 @@ export class HeldBranches {
     }
     this.#fence = new BranchFence(database, { table });
     const namesOf = ({ transaction, branch }: BranchNames) => ({ transaction, branch });
-    this.#report = reporter<[BranchNames]>(
-      { ...options, clock: database.clock },
+    this.#report = new Reporter<[BranchNames]>({ ...options, clock: database.clock }).failures(
       'a held branch ended without a decision, or failed to end',
       namesOf,
     );

@@ -5,7 +5,7 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkList, checkNumber } from '../../../base/core/options.ts';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { decideRetry } from '../../../base/waiting/retry-decision.ts';
 import type { MessageTable, StoredMessage } from './message-table.ts';
 import type { FailingMessage } from './message.ts';
@@ -69,7 +69,7 @@ export function failureReporter(
 ): Report<[FailingMessage]> {
   const event = `a message of ${table.name} failed, and ${consequence}`;
   const fieldsOf = ({ id, attempts }: FailingMessage) => ({ id, attempts });
-  return reporter<[FailingMessage]>({ ...options, clock: table.database.clock }, event, fieldsOf);
+  return new Reporter<[FailingMessage]>({ ...options, clock: table.database.clock }).failures(event, fieldsOf);
 }
 
 export const [SECOND, MINUTE, HOUR] = [1000, 60_000, 3_600_000];

@@ -5,7 +5,7 @@
 import { isInstance } from '../../../base/core/copies.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
 import { observeLease, observeRetry } from '../../../base/waiting/index.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import { BranchFence } from '../fence.ts';
@@ -60,6 +60,7 @@ export class HalfMessages {
   readonly #order: CommitOrder;
   readonly #checkAfterMs: number;
   readonly #reporting: ReportOptions;
+  readonly #warner: Warner;
   readonly #report: Report<[id: string]>;
   /** The calls of `send` in progress. If the process dies, only a check settles their messages. */
   #openSends = 0;
@@ -80,7 +81,9 @@ export class HalfMessages {
     this.#order = new CommitOrder(fence);
     this.#reporting = { onError, log };
     const event = `a half message of ${producer} waits for its check`;
-    this.#report = reporter<[string]>({ onError, log, clock: outbox.database.clock }, event, (id) => ({ id }));
+    const reporter = new Reporter<[string]>({ onError, log, clock: outbox.database.clock });
+    this.#warner = reporter;
+    this.#report = reporter.failures(event, (id) => ({ id }));
   }
 
   /** The statements that create the tables, for your own migrations, in the database of the outbox. */
@@ -199,8 +202,8 @@ export class HalfMessages {
    * @throws InvalidOptionError
    */
   check(options: CheckOptions = {}): Relay {
-    checkOptionKeys('check', options, `${RELAY_KEYS} ${FAILURE_KEYS}`, this.#reporting);
-    const settings = (resolveOnError(options) ?? options.log) ? options : { ...options, ...this.#reporting };
+    checkOptionKeys('check', options, `${RELAY_KEYS} ${FAILURE_KEYS}`, this.#warner);
+    const settings = (options.onError ?? options.log) ? options : { ...options, ...this.#reporting };
     const work = {
       send: (message: StoredMessage) => this.#check(message),
       finish: async () => {},

@@ -7,7 +7,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { TimeoutError } from '../../../base/core/errors.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import {
   backOffMs,
   holdProcess,
@@ -170,7 +170,8 @@ export class Relay implements AsyncDisposable {
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 10, max: 1e9 });
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
     this.#wakeUp = new WakeablePause(clock);
-    this.#report = reporter({ ...options, clock }, `the relay of ${table.name} cannot go on`);
+    const reporter = new Reporter({ ...options, clock });
+    this.#report = reporter.failures(`the relay of ${table.name} cannot go on`);
     const createTimeoutError = (_: string, cause: unknown): Error => new TimeoutError('the call', timeoutMs, { cause });
     const name = `the relay of ${table.name}`;
     this.#databaseCalls = new StoreCalls(clock, name);
@@ -187,8 +188,7 @@ export class Relay implements AsyncDisposable {
     this.#leases = new RangeLeases(table, owner, ttlMs, {
       pollMs: this.#pollMs,
       onLost: (lost) =>
-        warn(
-          options,
+        reporter.warn(
           'relay-lost',
           `${lost} of ${table.name} has not renewed its leases for ${ttlMs} ms; other relays take over its keys`,
         ),

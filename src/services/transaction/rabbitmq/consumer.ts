@@ -10,7 +10,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asInterruption } from '../../../base/core/interruption.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, type LogOptions, type Report } from '../../../base/core/report.ts';
+import { type LogOptions, type Report, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import {
   backOffMs,
@@ -212,7 +212,8 @@ function resolveSettings(options: RabbitMqConsumerOptions, handler: RabbitMqHand
     throw new InvalidOptionError('deadLetters', deadLetters, "'queue' or 'reject'");
   if (typeof (inbox as Partial<Inbox> | undefined)?.run !== 'function')
     throw new InvalidOptionError('inbox', inbox, 'an Inbox');
-  const fieldsOf = ({ id, attempt, isDead }: FailedDelivery) => ({ id, attempt, isDead });
+  const reporter = new Reporter<[FailedDelivery?]>(options);
+  const fieldsOf = (failed?: FailedDelivery) => ({ id: failed?.id, attempt: failed?.attempt, isDead: failed?.isDead });
   return {
     ...{ inbox, handler, clock, deadLetters },
     queue: checkAmqpName('queue', queue),
@@ -222,8 +223,8 @@ function resolveSettings(options: RabbitMqConsumerOptions, handler: RabbitMqHand
     backoffMs: checkNumber('backoffMs', backoffMs, { min: 1, integer: false }),
     maxBackoffMs: checkNumber('maxBackoffMs', maxBackoffMs, { min: 1, integer: false }),
     drainMs: checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false }),
-    report: reporter(options, `a consumer of the RabbitMQ queue ${queue} is reconnecting`),
-    reportMessage: reporter<[FailedDelivery]>(options, `a message of the RabbitMQ queue ${queue} failed`, fieldsOf),
+    report: reporter.failures(`a consumer of the RabbitMQ queue ${queue} is reconnecting`),
+    reportMessage: reporter.failures(`a message of the RabbitMQ queue ${queue} failed`, fieldsOf),
   };
 }
 

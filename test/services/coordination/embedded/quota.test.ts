@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { Mutex } from '../../../../src/entries/coordination.ts';
 import { storeStatus, transact } from '../../../../src/entries/coordination/embedded.ts';
 import { encodeSessionCommand } from '../../../../src/replication/sessions/session-command.ts';
@@ -106,7 +107,7 @@ function openQuota({ maxBytes = 1000, leases = 0, isLeader: leads = true } = {})
   const callsIn = vi.fn().mockReturnValue([]);
   const room = new StoreQuota({
     local: local as never,
-    limit: new SizeLimit(maxBytes, {}),
+    limit: new SizeLimit(maxBytes, new Reporter({})),
     isLeader: () => leads,
     decodeNewCalls: callsIn,
   });
@@ -197,7 +198,7 @@ test('small writes have a separate in-flight budget, so large writes do not bloc
 function emptyQuota(maxBytes: number) {
   const room = new StoreQuota({
     local: { size: () => ({ bytes: 0, leases: 0 }), get: () => null } as never,
-    limit: new SizeLimit(maxBytes, {}),
+    limit: new SizeLimit(maxBytes, new Reporter({})),
     isLeader: () => true,
     decodeNewCalls: ({ length }) => [{ name: 'put', args: ['k', valueOfSize(length)] }],
   });

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { SizeLimit } from '../../../../src/services/coordination/embedded/size-limit.ts';
 
 const MIB = 1024 ** 2;
@@ -6,11 +7,11 @@ const MIB = 1024 ** 2;
 function defaultLimit(room: number) {
   const heap = { room };
   const log = vi.fn();
-  return { heap, log, limit: new SizeLimit(8 * MIB, { log }, () => heap.room) };
+  return { heap, log, limit: new SizeLimit(8 * MIB, new Reporter({ log }), () => heap.room) };
 }
 
 it("an explicit `maxBytes` does not change with the store's size", () => {
-  expect(new SizeLimit(1000, {}).maxBytes(5000, 1)).toBe(1000);
+  expect(new SizeLimit(1000, new Reporter({})).maxBytes(5000, 1)).toBe(1000);
 });
 
 it('the default limit grows by a quarter of the free heap, only when a write needs it', () => {

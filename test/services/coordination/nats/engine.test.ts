@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { sleep } from '../../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import type { NatsEngineOptions } from '../../../../src/services/coordination/nats/engine.ts';
@@ -114,9 +115,12 @@ describe('a bucket', () => {
   it('causes warnings when it is in memory, and has too few replicas', async () => {
     const { nats } = await open();
     nats.stream().config.storage = 'memory';
-    const warn = vi.fn();
-    await onFakeNats(nats, { warn, replicas: 3 });
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('1 of 3')], [expect.stringContaining('in memory')]]);
+    const log = vi.fn();
+    await onFakeNats(nats, { reporter: new Reporter({ log }), replicas: 3 });
+    expect(log.mock.calls.map(([, message]) => [message as string])).toEqual([
+      [expect.stringContaining('1 of 3')],
+      [expect.stringContaining('in memory')],
+    ]);
   });
 
   it.each([1, 5])('with a history of %i, drops all messages of a deleted key and keeps other keys', async (history) => {
@@ -325,9 +329,9 @@ it.each([
 ])(
   'opening a store with %i replicas and `hasWriteRace: %s` logs %i warnings',
   async (replicas, hasWriteRace, count) => {
-    const warn = vi.fn();
-    await open({ replicas, hasWriteRace, warn });
-    expect(warn).toHaveBeenCalledTimes(count);
+    const log = vi.fn();
+    await open({ replicas, hasWriteRace, reporter: new Reporter({ log }) });
+    expect(log).toHaveBeenCalledTimes(count);
   },
 );
 

@@ -1,5 +1,6 @@
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { processWarner } from '../../../../src/base/core/report.ts';
 import { AtBranches, sqliteDatabase } from '../../../../src/entries/transaction.ts';
 import { readChanges } from '../../../../src/services/transaction/at/changes.ts';
 import type { Dialect } from '../../../../src/services/transaction/at/dialect.ts';
@@ -12,7 +13,7 @@ import { driverError } from '../scripted-database.ts';
 
 const context = { transaction: 't', branch: 'b', signal: new AbortController().signal };
 const x = parseName('sqlite', 'x');
-const OPTIONS = { fenceTable: 'quorate_fence' };
+const OPTIONS = { fenceTable: 'quorate_fence', warner: processWarner };
 const ROWS = ['1,10', '2,20', '3,30'];
 
 /** Opens a database whose table `x` has three rows. */

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { processWarner } from '../../../../src/base/core/report.ts';
 import { createSagaStep, type StepCall } from '../../../../src/services/transaction/coordinator/saga-step.ts';
 import type { SagaStep } from '../../../../src/services/transaction/coordinator/saga.ts';
 import { nextTurn } from '../../../support/next-turn.ts';
@@ -9,7 +10,7 @@ const action = () => 1;
 function setup() {
   const echo = vi.fn((call: StepCall, ...values: unknown[]) => call.resolve(values));
   const continueAsNew = vi.fn();
-  return { echo, continueAsNew, step: createSagaStep({ step: echo, wait: echo, continueAsNew }, 3, {}) };
+  return { echo, continueAsNew, step: createSagaStep({ step: echo, wait: echo, continueAsNew }, 3, processWarner) };
 }
 
 it('steps and waits reach the execution with their arguments and defaults', async () => {

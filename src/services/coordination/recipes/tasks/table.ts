@@ -5,7 +5,7 @@
 import { stringifyStored } from '../../../../base/codec/stored-json.ts';
 import { wallForDueTimes } from '../../../../base/clock/due-time.ts';
 import { isQuorateError } from '../../../../base/core/errors.ts';
-import type { LogOptions, Report } from '../../../../base/core/report.ts';
+import type { Report } from '../../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
 import { asOneCall, type TrackWrite } from '../../../../base/core/outcome.ts';
 import { nullOnError } from '../../../../io/client/errors.ts';
@@ -13,7 +13,6 @@ import { reportUnlessOutage } from '../../background.ts';
 import { checkName, checkValue } from '../../checks.ts';
 import { countKeys } from '../../create-store.ts';
 import type { Entry } from '../../entry.ts';
-import { internalsOf } from '../../internals.ts';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.ts';
 import { retryCall } from '../../waits.ts';
 import { checkTaskSize, parseRecord, type TaskRecord } from './record.ts';
@@ -60,16 +59,13 @@ type PutTask = (guard?: Guard) => Promise<bigint>;
  */
 export class TaskTable {
   readonly store: CoordinationStore;
-  /** Names the queue in warnings, and sets where they are logged. */
-  readonly owner: LogOptions;
   readonly #report: Report;
   readonly #prefix: string;
   readonly #wallTime: () => number;
 
   /** @throws InvalidOptionError */
-  constructor(store: CoordinationStore, name: string, report: Report, log = internalsOf(store).log) {
+  constructor(store: CoordinationStore, name: string, report: Report) {
     this.store = store;
-    this.owner = { log };
     this.#report = report;
     this.#wallTime = wallForDueTimes(store.clock);
     this.#prefix = `tasks/${checkName(name)}/`;

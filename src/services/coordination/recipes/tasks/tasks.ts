@@ -2,7 +2,7 @@ import type { UnlessMethods } from '../../../../base/codec/stored-json.ts';
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../../base/core/options.ts';
 import { checkHandler } from '../../../../base/core/callback-results.ts';
-import { type LogOptions, type Report } from '../../../../base/core/report.ts';
+import { type LogOptions, type Report, Reporter, type Warner } from '../../../../base/core/report.ts';
 import { systemRandom } from '../../../../base/core/system.ts';
 import { checkSignal, holdProcessUntil } from '../../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../../io/requests/traced.ts';
@@ -128,6 +128,7 @@ export class Tasks<Input = unknown, Result = unknown> {
   readonly #rules: TaskRules;
   readonly #options: Required<Pick<TasksOptions, 'ttlMs' | 'random'>>;
   readonly #report: Report;
+  readonly #warner: Warner;
   readonly #handlerName: string;
   readonly #quota: TaskQuota;
 
@@ -152,7 +153,8 @@ export class Tasks<Input = unknown, Result = unknown> {
     this.#store = store;
     this.#handlerName = `the handler of the tasks ${name}`;
     this.#report = createStoreReporter(store, options, 'a task worker had an error and continues');
-    this.#table = new TaskTable(store, name, this.#report, options.log);
+    this.#table = new TaskTable(store, name, this.#report);
+    this.#warner = new Reporter({ log: options.log ?? internalsOf(store).log });
     const fieldsOf = ({ id, attempt }: TaskFailure): Record<string, unknown> => ({ task: id, attempt });
     // Separate reporters, so that throttling of retry warnings never suppresses the final failure.
     const [reportRetry, reportFinal] = ['failed, and is run again', 'was given up'].map((outcome) =>
@@ -174,7 +176,7 @@ export class Tasks<Input = unknown, Result = unknown> {
    * if the task exceeds the store's size limit for a value
    */
   async add(id: string, input: Input, options: AddTaskOptions = {}): Promise<boolean> {
-    const { runAt = this.#table.now() } = checkOptionKeys('add', options, 'runAt signal', this.#table.owner);
+    const { runAt = this.#table.now() } = checkOptionKeys('add', options, 'runAt signal', this.#warner);
     if (typeof id !== 'string' || id === '') throw new InvalidOptionError('id', id, 'a non-empty string');
     const due = Math.ceil(checkNumber('runAt', Number(runAt), { min: 0, max: 1e15, integer: false }));
     const copy = copyAsStored('input', input);
@@ -207,7 +209,7 @@ export class Tasks<Input = unknown, Result = unknown> {
     options: WorkOptions = {},
   ): Promise<void> {
     const { concurrency = 1, timeoutMs = Infinity, signal } = options;
-    checkOptionKeys('work', options, 'concurrency timeoutMs signal', this.#table.owner);
+    checkOptionKeys('work', options, 'concurrency timeoutMs signal', this.#warner);
     checkHandler('handler', handler);
     checkNumber('concurrency', concurrency, { min: 1, max: 1000 });
     if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
@@ -231,7 +233,7 @@ export class Tasks<Input = unknown, Result = unknown> {
 
   /** Returns the status of a task; `null` if it does not exist or is no longer kept. */
   async get(id: string, options?: CallOptions): Promise<TaskStatus | null> {
-    const task = await this.#table.read(id, signalOf('get', options, this.#table.owner));
+    const task = await this.#table.read(id, signalOf('get', options, this.#warner));
     return task === null ? null : toStatus(task.record);
   }
 
@@ -240,7 +242,7 @@ export class Tasks<Input = unknown, Result = unknown> {
    * them.
    */
   async failed(options: ListOptions = {}): Promise<readonly TaskStatus[]> {
-    const { limit = 100, signal } = checkOptionKeys('failed', options, 'limit signal', this.#table.owner);
+    const { limit = 100, signal } = checkOptionKeys('failed', options, 'limit signal', this.#warner);
     const ids = await this.#table.listFailedIds({ limit, signal });
     const tasks = await Promise.all(ids.map((id) => this.get(id, { signal })));
     return tasks.filter((task) => task?.state === 'failed') as readonly TaskStatus[];
@@ -248,7 +250,7 @@ export class Tasks<Input = unknown, Result = unknown> {
 
   /** Restarts a task that failed permanently, from its last checkpoint. Returns whether the task was in that state. */
   async retry(id: string, options: CallOptions = {}): Promise<boolean> {
-    const signal = signalOf('retry', options, this.#table.owner) ?? new AbortController().signal;
+    const signal = signalOf('retry', options, this.#warner) ?? new AbortController().signal;
     const task = await this.#table.read(id, signal);
     if (task?.record.state !== 'failed') return false;
     const reminder = this.#table.reminderOf(task.record);
@@ -262,7 +264,7 @@ export class Tasks<Input = unknown, Result = unknown> {
    * its next checkpoint.
    */
   async remove(id: string, options?: CallOptions): Promise<boolean> {
-    return this.#rules.remove(id, signalOf('remove', options, this.#table.owner) ?? new AbortController().signal);
+    return this.#rules.remove(id, signalOf('remove', options, this.#warner) ?? new AbortController().signal);
   }
 }
 
