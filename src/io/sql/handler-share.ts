@@ -3,12 +3,12 @@
  * a locked table cannot exhaust the application's pool. Each running handler holds one slot of this quota. The
  * library's SQL backends have a separate quota, because handlers may call them.
  */
-import { after } from '../../base/waiting/index.ts';
+import { after, Slots } from '../../base/waiting/index.ts';
 import type { Database } from './database.ts';
 import type { LeasedConnection } from './leased-connection.ts';
 import { knownPoolOf } from './pools.ts';
 import type { Query } from './query.ts';
-import { Slots } from './slots.ts';
+
 import { statementsOf } from './statements.ts';
 
 /** How often to check whether a handler is idle, which means that it has no SQL statement running. */
@@ -57,14 +57,13 @@ export async function withinHandlerQuota<Result, Answer>(
     spareConnections: (pool.size ?? 0) - pool.share - 1,
   });
   const { slots } = quota;
-  // `true` permits the use of all slots, including the slot that is normally reserved for session renewals.
-  let tag: string | undefined = await slots.acquire(waitSignal, true);
+  await slots.acquire(waitSignal);
   let connection: LeasedConnection | undefined;
-  let [checkCount, usesSpare] = [0, false];
+  let [checkCount, usesSpare, hasSlot] = [0, false, true];
   const free = (): void => {
     cancel();
-    if (tag !== undefined) slots.free(tag);
-    tag = undefined;
+    if (hasSlot) slots.release();
+    hasSlot = false;
   };
   // A handler with no running statement may be waiting for another handler, so keeping its slot could deadlock.
   const freeIfIdle = (): void => {

@@ -5,6 +5,7 @@
  * `connect`.
  */
 import { isQuorateError } from '../../base/core/errors.ts';
+import { systemRandomId } from '../../base/core/system.ts';
 import {
   backOffMs,
   sleepInBackground,
@@ -13,13 +14,13 @@ import {
   withAnySignal,
   withTimeout,
   type WaitLimit,
+  Slots,
 } from '../../base/waiting/index.ts';
 import { isMaintenance } from '../client/engine-calls.ts';
 import type { Database, SqlConnection } from './database.ts';
 import { killStatement } from './kill-statement.ts';
 import { LeasedConnection } from './leased-connection.ts';
 import { knownPoolOf, type Connect, type KnownPool } from './pools.ts';
-import { Slots } from './slots.ts';
 
 /** The grace period before an aborted call loses its connection. */
 const GRACE_MS = 250;
@@ -91,7 +92,10 @@ interface Slot {
   readonly released: Promise<true>;
 }
 
-/** A quota of a pool's connections. An aborted call keeps its slot until its statement has stopped on the server. */
+/**
+ * A quota of a pool's connections. An aborted call keeps its slot until its statement has stopped on the server.
+ * Renewals go first, so that load cannot make sessions expire. With three or more slots, one is reserved for them.
+ */
 export class PoolShare {
   /** One promise per acquired connection, which resolves when its slot is freed. */
   readonly pendingReleases = new Set<Promise<unknown>>();
@@ -103,11 +107,31 @@ export class PoolShare {
    * that a slow call cannot delay them.
    */
   readonly #overflow = new Slots(1);
+  /**
+   * The tags of freed slots. No other slot has the same tag, in any process. They are reused, so that the server sees few
+   * distinct statement texts.
+   */
+  readonly #freeTags: string[] = [];
+  /** How many kills hold back all calls except renewals. */
+  #pauseCount = 0;
 
   constructor(database: Database, pool: KnownPool) {
     this.#database = database;
     this.#slots = new Slots(pool.share);
     this.#pool = pool;
+    this.#pause(0);
+  }
+
+  /** Adds to the number of pauses, and sets the limits to match. */
+  #pause(change: number): void {
+    const { share } = this.#pool;
+    this.#pauseCount += change;
+    this.#slots.resize(this.#pauseCount > 0 ? 0 : share > 2 ? share - 1 : share, share);
+  }
+
+  #free(tag: string): void {
+    this.#freeTags.push(tag);
+    this.#slots.release();
   }
 
   /**
@@ -116,7 +140,8 @@ export class PoolShare {
    * @param waitSignal - aborts only the wait for a connection
    */
   async acquire(signal: AbortSignal | undefined, waitSignal = signal): Promise<SqlConnection> {
-    const tag = await this.#slots.acquire(waitSignal, isMaintenance(signal));
+    await this.#slots.acquire(waitSignal, isMaintenance(signal));
+    const tag = this.#freeTags.pop() ?? `quorate ${systemRandomId()}`;
     const connect = (until: AbortSignal): Promise<SqlConnection> =>
       isMaintenance(signal) ? this.#connectUnlessAborted(until) : this.#connectOrOverflow(until);
     const connecting =
@@ -124,7 +149,7 @@ export class PoolShare {
         ? withTimeout({ ...this.#waitLimit(MAX_HOLD_MS), what: 'the pool' }, connect)
         : connect(waitSignal);
     const connection = await connecting.catch((error: unknown) => {
-      this.#slots.free(tag);
+      this.#free(tag);
       throw error;
     });
     const { promise: released, resolve } = Promise.withResolvers<true>();
@@ -166,14 +191,14 @@ export class PoolShare {
   }
 
   async #connectOutside(connect: Connect, signal: AbortSignal): Promise<SqlConnection> {
-    const tag = await this.#overflow.acquire(signal, false);
+    await this.#overflow.acquire(signal);
     // The slot stays taken until the attempt ends, so that attempts do not pile up on a slow server.
     const connectInSlot = async (): Promise<SqlConnection> => {
       const connection = await this.#connectWithin(CONNECT_TIMEOUT_MS, connect).catch((error: unknown) => {
-        this.#overflow.free(tag);
+        this.#overflow.release();
         throw error;
       });
-      return { ...connection, release: (isBroken) => (this.#overflow.free(tag), connection.release(isBroken)) };
+      return { ...connection, release: (isBroken) => (this.#overflow.release(), connection.release(isBroken)) };
     };
     return this.#connectUnlessAborted(signal, connectInSlot);
   }
@@ -181,13 +206,14 @@ export class PoolShare {
   /** Frees the slot once the connection is released or revoked. Never rejects. */
   async #freeSlotWhenDone(slot: Slot, signal: AbortSignal | undefined): Promise<void> {
     const { tag } = slot;
-    if (await this.#isReleasedInTime(slot, signal)) return this.#slots.free(tag);
+    if (await this.#isReleasedInTime(slot, signal)) return this.#free(tag);
     const revoking = this.#revoke(slot, isMaintenance(signal) ? RENEWAL_GRACE_MS : GRACE_MS);
     // A call that timed out will be retried. Hold back new calls until its statement is killed, so that the retry
     // cannot run ahead of that statement or get another unresponsive connection.
     const willRetry = isQuorateError(signal?.reason, 'timeout') && !isMaintenance(signal);
+    if (willRetry) this.#pause(1);
     try {
-      let isRunning = await (willRetry ? this.#slots.pauseFor(revoking) : revoking);
+      let isRunning = await revoking.finally(() => willRetry && this.#pause(-1));
       for (let checks = 1; isRunning; checks++) {
         await sleepInBackground(this.#database.clock, backOffMs(CHECK_BACKOFF, checks));
         isRunning = await this.#killOnServer(tag);
@@ -196,7 +222,7 @@ export class PoolShare {
       // Give up on the kill: the server is unavailable (regular calls report that), or does not let us list its
       // sessions.
     }
-    this.#slots.free();
+    this.#slots.release(); // the tag is not reused, because a statement with it may still be running
   }
 
   async #isReleasedInTime({ lease, released }: Slot, signal: AbortSignal | undefined): Promise<boolean> {

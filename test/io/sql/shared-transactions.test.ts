@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
+import { Slots } from '../../../src/base/waiting/index.ts';
 import { openApp } from '../../../src/entries/app.ts';
 import { postgresDatabase, sqliteDatabase } from '../../../src/entries/sql.ts';
 import { memoryStreams } from '../../../src/entries/stream.ts';
@@ -8,7 +9,7 @@ import { VirtualClock } from '../../../src/entries/testing.ts';
 import { Inbox } from '../../../src/entries/transaction.ts';
 import { handlerTransaction } from '../../../src/io/sql/handler-share.ts';
 import { scopeToCall } from '../../../src/io/sql/pool-share.ts';
-import { Slots } from '../../../src/io/sql/slots.ts';
+
 import { Traffic } from '../../stress/traffic/harness.ts';
 
 /** A database on a mock `pg` pool that never answers the statement `unanswered`. */
@@ -25,9 +26,13 @@ function setUp(max: number, unanswered = 'UPDATE') {
     readonly options = { max };
     readonly #slots = new Slots(max);
     async connect() {
-      await this.#slots.acquire(undefined, true);
+      await this.#slots.acquire();
       server.held++;
-      const release = (isBroken?: boolean) => (server.held--, (server.closed += Number(isBroken)), this.#slots.free());
+      const release = (isBroken?: boolean) => (
+        server.held--,
+        (server.closed += Number(isBroken)),
+        this.#slots.release()
+      );
       return { query, release, processID: 7 };
     }
     async end() {}

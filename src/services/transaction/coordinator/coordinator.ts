@@ -4,7 +4,7 @@
  * or ended, which triggers an early poll.
  */
 import type { Cancel } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { checkSignal, holdProcessUntil, unlessAborted, observeLease, Lifetime } from '../../../base/waiting/index.ts';
@@ -77,7 +77,7 @@ export class Coordinator implements AsyncDisposable {
   readonly #creations = new Map<string, Promise<void>>();
   /** Slots reserved for transactions that are being created or claimed. */
   #reservedSlots = 0;
-  readonly #waiters: ResultWaiters;
+  readonly #waiters = new ResultWaiters();
   /** The poll loop and the public calls, which `close` waits for. */
   readonly #calls: StoreCalls;
   #sendCount = 0;
@@ -105,12 +105,11 @@ export class Coordinator implements AsyncDisposable {
       abandoned: this.#calls.abandoned,
       hasFreeSlot: () => this.#freeSlots > 0,
     });
-    const { store, maxWaiting, clock, random } = this.#options;
+    const { store, clock, random } = this.#options;
     this.#sender = new EventSender(this.#options);
     this.operator = new TransactionOperator(store, (id) => this.#runs.get(id)?.run.flushAndStopIfAborted());
     this.#housekeeping = new Housekeeping(this.#options, this.#sagas);
     this.#coordinatorId = Array.from({ length: 4 }, () => Math.floor(random() * 2 ** 32).toString(36)).join('-');
-    this.#waiters = new ResultWaiters(maxWaiting);
     this.#results = new ResultReader(this.#options, this.#waiters, this.#runs);
     this.#schedule = new PollSchedule(this.#options);
     this.#wakes = wakeChannelOf(store);
@@ -167,7 +166,9 @@ export class Coordinator implements AsyncDisposable {
     options: WaitOptions | undefined,
     wait: (signal?: AbortSignal) => Promise<unknown>,
   ): Promise<unknown> {
-    this.#waiters.requireCapacity();
+    const { maxWaiting } = this.#options;
+    if (this.#waiters.size >= maxWaiting)
+      throw new OverloadedError('the number of calls that wait for transactions', maxWaiting);
     const signal = checkSignal(checkOptionKeys(call, options, 'signal', this.#options.warner)?.signal);
     this.#listen();
     const ended = this.#calls.track(unlessAborted(wait(signal), signal));
@@ -402,10 +403,8 @@ export class Coordinator implements AsyncDisposable {
     // During shutdown, the application may close the store while the last poll is still running.
     if (this.#lifetime.isClosed && isQuorateError(error, 'closed')) return;
     // A closed store, such as that of a failed member, never reports another result.
-    if (isQuorateError(error, 'closed')) {
-      const closed = new ClosedError('the store of transactions', { outcome: 'unknown', cause: error });
-      for (const id of this.#waiters.ids) this.#waiters.reject(id, closed);
-    }
+    if (isQuorateError(error, 'closed'))
+      this.#waiters.rejectAll(new ClosedError('the store of transactions', { outcome: 'unknown', cause: error }));
     const message = `the store of transactions does not answer: ${reasonOf(error)}`;
     if (this.#storeProblem !== message) this.#options.report.store(null, message, error);
     this.#storeProblem = message;

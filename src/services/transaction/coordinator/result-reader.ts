@@ -68,7 +68,7 @@ export class ResultReader {
 
   async #sweep(now: number): Promise<void> {
     this.#sweptAt = now;
-    const ids = this.#waiters.ids.filter((id) => !this.#runs.has(id));
+    const ids = this.#waiters.keys().filter((id) => !this.#runs.has(id));
     while (ids.length > 0)
       for (const id of await this.#settings.store.endedAmong(ids.splice(0, CHECK_BATCH_SIZE))) this.#unreadIds.add(id);
   }

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { wrapUserQuery } from '../../../../src/services/coordination/postgres/user-pool.ts';
 import { StoreTables } from '../../../../src/services/coordination/postgres/tables.ts';
@@ -12,7 +13,12 @@ async function open(fieldsFor: (text: string) => object = () => ({})) {
   const log = vi.fn();
   const report = vi.fn();
   const settings = { clock: new VirtualClock(), callTimeoutMs: 1000, tls: null, report, pollMs: 1 };
-  const tables = new StoreTables({ ...settings, pool: wrapUserQuery(query), schema: 'shop', log });
+  const tables = new StoreTables({
+    ...settings,
+    pool: wrapUserQuery(query),
+    schema: 'shop',
+    reporter: new Reporter({ log }),
+  });
   await tables.prepare();
   return { tables, query, log, report, write: () => tables.select('write', 'SELECT 1', []) };
 }
