@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../base/core/errors.ts';
 import { pickOptions } from '../../base/core/options.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
 import { sleepInBackground, Lifetime } from '../../base/waiting/index.ts';
@@ -27,7 +27,6 @@ export function checkScriptOptions(
 ): ScriptSettings {
   const { url, prefix = 'quorate:' } = options;
   const settings = checkServerOptions(pickOptions(options, 'tls clock random onError log'));
-  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a string');
   const address = parseRedisAddress(url, options);
   return { ...settings, address, prefix: address.kind === 'cluster' ? withHashTag(prefix, 'prefix') : prefix };
 }

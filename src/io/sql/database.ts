@@ -3,7 +3,7 @@
  * of the user's statements has already committed part of it.
  */
 import type { Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { type LogOptions, Reporter, type Warner } from '../../base/core/report.ts';
@@ -57,8 +57,6 @@ export interface DatabaseOptions {
   /** Random numbers for the jitter between retries. @defaultValue `systemRandom` */
   readonly random?: () => number;
 }
-
-const DIALECTS: readonly unknown[] = ['postgres', 'mysql', 'sqlite'] satisfies SqlDialect[];
 
 /** The backoff between attempts of a transaction. */
 const BACK_OFF = { backoffMs: 8, maxBackoffMs: 750 };
@@ -153,7 +151,6 @@ export class Database {
   constructor(options: DatabaseOptions) {
     const { dialect, connect, maxRetries = 10, clock, random = systemRandom } = options;
     checkOptionKeys('Database', options, OPTION_KEYS);
-    if (!DIALECTS.includes(dialect)) throw new InvalidOptionError('dialect', dialect, 'postgres, mysql or sqlite');
     this.dialect = dialect;
     this.#connect = connect;
     this.#maxRetries = checkNumber('maxRetries', maxRetries, { min: 0, integer: true });

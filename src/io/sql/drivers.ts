@@ -1,5 +1,4 @@
 /** Adapts the pools and handles of the supported SQL drivers to a `Database`. */
-import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
 import { Database, SHARED_OPTION_KEYS, type DatabaseOptions, type SqlDialect } from './database.ts';
 import { checkMysqlConnection, checkPostgresVersion } from './driver-checks.ts';
@@ -70,14 +69,13 @@ function destroySocket(client: object): void {
  * @throws QuorateError with code `missing-package` for a pool of `postgres` 3
  */
 export function postgresDatabase(pool: PgPool | PostgresPool, settings: DatabaseSettings = {}): Database {
-  const inner = Object(pool) as DriverPool & Partial<PostgresPool>;
+  const inner = pool as Partial<PostgresPool> as DriverPool & Partial<PostgresPool>;
   const size = inner.options?.max;
   if (typeof inner.reserve === 'function') {
     checkPostgresVersion(pool);
     const connect = postgresConnector(pool as PostgresPool);
     return registerPool(pool, createDatabase('postgres', connect, settings), sharedPool(size, connect));
   }
-  checkMethod(pool, 'connect', 'a pool of pg, or what the package postgres returns');
   const connect = pgConnector(pool as PgPool);
   const connectExtra: Connect = async () => connectOnce(copyPgPool(inner), pgConnector);
   return registerPool(pool, createDatabase('postgres', connect, settings), sharedPool(size, connect, connectExtra));
@@ -152,7 +150,6 @@ const withNoChain = (text: string): string =>
  * @throws InvalidOptionError
  */
 export function mysqlDatabase(pool: MysqlPool, settings: DatabaseSettings = {}): Database {
-  checkMethod(pool, 'getConnection', 'a pool of mysql2/promise or mariadb');
   const connect = mysqlConnector(pool);
   const database = createDatabase('mysql', connect, settings);
   const inner = (pool as { readonly pool?: Partial<DriverPool> }).pool;
@@ -199,7 +196,6 @@ export type { SqliteHandle };
  * @throws InvalidOptionError
  */
 export function sqliteDatabase(handle: SqliteHandle, settings: DatabaseSettings = {}): Database {
-  checkMethod(handle, 'prepare', 'a database of node:sqlite, better-sqlite3 or libsql');
   const connection = { driver: handle, query: sqliteQuery(handle) };
   return sqliteDatabaseOn(() => connection, settings);
 }
@@ -221,9 +217,4 @@ function createDatabase(
 ): Database {
   checkOptionKeys(`${dialect}Database`, settings, SHARED_OPTION_KEYS);
   return new Database({ ...pickOptions({ ...settings }, SHARED_OPTION_KEYS), dialect, connect });
-}
-
-function checkMethod(value: unknown, method: string, allowed: string): void {
-  const found = (Object(value) as Readonly<Record<string, unknown>>)[method];
-  if (typeof found !== 'function') throw new InvalidOptionError('the database', value, allowed);
 }

@@ -98,7 +98,7 @@ const QUALIFIER = /^(["`])[\p{L}\w-]+\1\.(?=\w+$)/u;
 
 /** Qualifies a table name with the schema from the app's URL, if there is one. */
 export function inAppSchema(database: Database, name: string): string {
-  return checkDatabase(database).qualifier && !name.includes('.') ? database.qualifier + name : name;
+  return database.qualifier && !name.includes('.') ? database.qualifier + name : name;
 }
 
 /** Stands for a table's schema before its name, in the text for {@link SqlTable.statement}. */
@@ -130,7 +130,7 @@ export class SqlTable {
     columns: (types: ColumnTypes) => readonly string[],
     indexed: string | null = 'created',
   ) {
-    this.database = withOwnTurns(checkDatabase(database));
+    this.database = withOwnTurns(database);
     checkTable('table', typeof name === 'string' ? name.replace(QUALIFIER, '') : name);
     this.name = this.#givenName = name;
     const { dialect } = database;

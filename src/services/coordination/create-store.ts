@@ -81,7 +81,8 @@ export async function countKeys(store: CoordinationStore, prefix: string): Promi
 /** The keys of {@link StoreOptions}. */
 export const STORE_KEYS = 'onError log random';
 
-class EngineStore implements CoordinationStore {
+/** The store of an engine. Its options are already checked. */
+export class EngineStore implements CoordinationStore {
   readonly #engine: StoreEngine;
   readonly #sessions = new Set<Session>();
   readonly #ownWrites = new Set<OwnWrites>();

@@ -1,10 +1,10 @@
 import type { Clock } from '../../base/core/clock.ts';
-import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../base/core/options.ts';
 import { systemClock } from '../../base/core/system.ts';
 import { WakeablePause } from '../../base/waiting/index.ts';
 import { lowerBound } from '../../replication/state/collections/sorted-keys.ts';
 import type { StoreOptions } from './background.ts';
-import { createStore, STORE_KEYS } from './create-store.ts';
+import { EngineStore, STORE_KEYS } from './create-store.ts';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from './engine.ts';
 import { StoredEntry, type Entry } from './entry.ts';
 import { conflictError, notHeldError, SessionLostError } from './errors.ts';
@@ -23,7 +23,7 @@ export interface MemoryStoreOptions extends StoreOptions {
  */
 export function memoryStore(options: MemoryStoreOptions = {}): CoordinationStore {
   const { clock } = checkOptionKeys('memoryStore', options, `clock ${STORE_KEYS}`);
-  return createStore(new MemoryEngine(clock ?? systemClock), pickOptions(options, STORE_KEYS));
+  return new EngineStore(new MemoryEngine(clock ?? systemClock), options);
 }
 
 interface Row {

@@ -1,10 +1,9 @@
 import type { Clock } from '../../base/core/clock.ts';
-import { pickOptions } from '../../base/core/options.ts';
+import { Lifetime } from '../../base/waiting/index.ts';
 import type { EngineTlsOptions } from '../../io/client/tls.ts';
 import type { StoreOptions } from './background.ts';
-import { createStore, STORE_KEYS } from './create-store.ts';
+import { EngineStore } from './create-store.ts';
 import type { StoreEngine } from './engine.ts';
-import { internalsOf } from './internals.ts';
 import { lazyEngine, type EngineOutline } from './lazy-engine.ts';
 import type { CoordinationStore } from './store.ts';
 
@@ -38,23 +37,20 @@ export async function startStore(
   options: ServerStoreOptions,
   firstRequest: () => Promise<unknown>,
 ): Promise<CoordinationStore> {
-  if (options.lazyConnect === true) {
-    const { name, caps, clock, minTtlMs } = engine;
-    const lazy = lazyEngine(
-      { name, caps, clock, minTtlMs, methods: engine },
-      () => firstRequest().then(() => engine),
-      () => engine.close(),
-    );
-    return createStore(lazy, pickOptions(options, STORE_KEYS));
-  }
-  try {
-    const store = createStore(engine, pickOptions(options, STORE_KEYS));
-    await firstRequest();
-    return store;
-  } catch (error) {
-    await engine.close();
-    throw error;
-  }
+  if (options.lazyConnect !== true) return new EngineStore(await startEngine(engine, firstRequest), options);
+  const { name, caps, clock, minTtlMs } = engine;
+  const connect = (): Promise<StoreEngine> => firstRequest().then(() => engine);
+  return new EngineStore(
+    lazyEngine({ name, caps, clock, minTtlMs, methods: engine }, connect, () => engine.close()),
+    options,
+  );
+}
+
+async function startEngine(engine: StoreEngine, firstRequest: () => Promise<unknown>): Promise<StoreEngine> {
+  const lifetime = new Lifetime('the engine');
+  lifetime.own(engine);
+  await lifetime.open(firstRequest);
+  return engine;
 }
 
 /**
@@ -66,13 +62,6 @@ export async function openAndStartStore(
   options: ServerStoreOptions,
   open: () => Promise<readonly [engine: StoreEngine, firstRequest: () => Promise<unknown>]>,
 ): Promise<CoordinationStore> {
-  const start = async (): Promise<CoordinationStore> => {
-    const [engine, firstRequest] = await open();
-    return startStore(engine, pickOptions(options, STORE_KEYS), firstRequest);
-  };
-  if (options.lazyConnect !== true) return start();
-  return createStore(
-    lazyEngine(outline, async () => internalsOf(await start()).engine!),
-    pickOptions(options, STORE_KEYS),
-  );
+  const start = async (): Promise<StoreEngine> => startEngine(...(await open()));
+  return new EngineStore(options.lazyConnect === true ? lazyEngine(outline, start) : await start(), options);
 }

@@ -6,7 +6,7 @@ import { type Report, type ReportOptions, Reporter, type Warner } from '../../ba
 import { systemRandom } from '../../base/core/system.ts';
 import { backOffMs } from '../../base/waiting/index.ts';
 import { checkLabel } from '../../traffic/kubernetes/calls.ts';
-import { checkClient, type KubernetesClient } from '../../traffic/kubernetes/client.ts';
+import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
 import { podName } from './node.ts';
 
 /**
@@ -93,7 +93,7 @@ export function checkLeaseOptions(
   name: string,
   options: LeaseOptions = {},
 ): LeaseSettings {
-  const { clock } = checkClient(client);
+  const { clock } = client;
   if (typeof name !== 'string' || name.length > MAX_NAME_LENGTH || !NAME_PATTERN.test(name)) {
     throw new InvalidOptionError('name', name, 'up to 253 lowercase letters, digits, inner hyphens and dots');
   }

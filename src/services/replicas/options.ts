@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys, checkRecord } from '../../base/core/options.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
 import type { Database } from '../../io/sql/database.ts';
@@ -172,10 +172,10 @@ export function resolveRouterSettings(options: ReplicaRouterOptions): RouterSett
 
 function checkDatabases(option: string, byName: Readonly<Record<string, Database | undefined>>): Map<string, Database> {
   const databases = new Map<string, Database>();
-  for (const [name, database] of checkRecord(option, byName, 'an object with a Database for each name')) {
+  for (const [name, database] of Object.entries(byName)) {
     if (!NAME_PATTERN.test(name))
       throw new InvalidOptionError(`a name in ${option}`, name, '1 to 64 letters, digits or any of _.:-');
-    if (typeof database?.borrow !== 'function')
+    if (database === undefined)
       throw new InvalidOptionError(`${option}.${name}`, database, 'a Database, such as postgresDatabase(pool)');
     if (database.dialect === 'sqlite')
       throw new InvalidOptionError(

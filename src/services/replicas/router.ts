@@ -1,4 +1,4 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
 import { afterUserCode } from '../../base/core/outcome.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
@@ -218,7 +218,7 @@ class Router<Name extends string> implements ReplicaRouter<Name> {
 
   async noteWrite(session: Session): Promise<void> {
     const { primary, latest } = this.#cluster.topology;
-    await this.#recordWrite(checkSession(session), primary?.name, latest!.writer);
+    await this.#recordWrite(session, primary?.name, latest!.writer);
   }
 
   status(): ReplicaRouterStatus<Name> {
@@ -367,15 +367,8 @@ function isRetryable({ kind }: Route, error: unknown): boolean {
   );
 }
 
-function checkCall(options: ReadRouteOptions): void {
-  const { session, maxAgeMs, timeoutMs, signal } = options;
-  if (session !== undefined) checkSession(session);
+function checkCall({ maxAgeMs, timeoutMs, signal }: ReadRouteOptions): void {
   if (maxAgeMs !== undefined) checkMs('maxAgeMs', maxAgeMs);
   if (timeoutMs !== undefined) checkMs('timeoutMs', timeoutMs);
   checkSignal(signal);
-}
-
-function checkSession(session: Session): Session {
-  if (typeof (Object(session) as Session).seen === 'object') return session;
-  throw new InvalidOptionError('session', session, 'a Session, such as router.session(token)');
 }

@@ -14,7 +14,7 @@ import type { Middleware } from '../../traffic/rpc/middleware.ts';
 import type { CallOptions, OutgoingCall } from '../../traffic/rpc/outgoing-call.ts';
 import { serviceClient, type ClientSettings } from '../../traffic/rpc/service-client.ts';
 import type { CallBody } from '../../traffic/rpc/wire.ts';
-import { checkShards, checkUnary, KEY_FIELD } from './service.ts';
+import { checkUnary, KEY_FIELD } from './service.ts';
 import type { ShardOwner, Shards } from './shards.ts';
 
 /** Options of {@link shardClient}. */
@@ -66,7 +66,6 @@ export class ShardClient implements AsyncDisposable {
 
   /** @internal */
   constructor(shards: Shards, options: ShardClientOptions) {
-    checkShards(shards);
     const { transport, timeoutMs = 30_000 } = options;
     checkOptionKeys('shardClient', options, 'transport middleware timeoutMs');
     this.#id = transport.id;

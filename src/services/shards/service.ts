@@ -1,4 +1,3 @@
-import { isInstance } from '../../base/core/copies.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { RequestError } from '../../io/requests/request.ts';
@@ -43,7 +42,6 @@ export function implementSharded<M extends Methods>(
   service: ServiceDefinition<M>,
   handlers: KeyedHandlers<M>,
 ): Implementation {
-  checkShards(shards);
   implement(checkUnary(service), handlers as unknown as Handlers<M>); // checks that no handler is missing
   const wrapHandler = (name: string) => (input: unknown, context: CallContext) => {
     const key = keyOf(context);
@@ -72,15 +70,9 @@ function keyOf({ metadata }: CallContext): string {
   }
 }
 
-/** @throws InvalidOptionError */
-export function checkShards(shards: Shards): void {
-  if (!isInstance(shards, Shards)) throw new InvalidOptionError('shards', shards, 'the awaited result of openShards');
-}
-
 /** Checks that a service has no streaming methods. @throws InvalidOptionError */
 export function checkUnary<M extends Methods>(service: ServiceDefinition<M>): ServiceDefinition<M> {
-  const { methods } = Object(service) as Partial<ServiceDefinition>;
-  if (methods === undefined) throw new InvalidOptionError('service', service, 'the result of defineService');
+  const { methods } = service;
   for (const [name, { stream }] of Object.entries(methods)) {
     if (stream !== 'none')
       throw new InvalidOptionError(`methods.${name}.stream`, stream, '"none"; for streams, connect to ownerOf(key)');

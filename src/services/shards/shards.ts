@@ -1,6 +1,5 @@
 import type { Clock } from '../../base/core/clock.ts';
-import { sharedSymbol } from '../../base/core/copies.ts';
-import { InvalidOptionError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { isQuorateError, TimeoutError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { checkHandler } from '../../base/core/callback-results.ts';
 import { markCallResult } from '../../base/core/outcome.ts';
@@ -139,8 +138,6 @@ export function openShards(store: CoordinationStore, options: ShardsOptions): Pr
  *   processes
  */
 export async function joinShards(store: CoordinationStore, options: ShardsOptions, spreads: boolean): Promise<Shards> {
-  if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
-    throw new InvalidOptionError('store', store, 'a CoordinationStore');
   const keys = 'name count run owns id address ttlMs drainMs joinDelayMs unsafe signal onError log';
   checkOptionKeys('openShards', options, keys);
   const owns = options.owns ?? true;
@@ -178,11 +175,6 @@ export function randomLabel(store: CoordinationStore): string {
  * {@link openShards}.
  */
 export class Shards implements AsyncDisposable {
-  /** @internal */
-  static get classId(): symbol {
-    return sharedSymbol('Shards');
-  }
-
   /** The id of this process, which others see as the owner. */
   readonly id: string;
   /** Whether this process can own shards: the value of the option `owns`. */

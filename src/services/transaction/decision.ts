@@ -1,4 +1,3 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
 import { BEGIN, isFailure } from './records.ts';
 import type { TransactionHistory, TransactionState } from './store/store.ts';
 
@@ -33,11 +32,4 @@ export async function readDecision(store: DecisionStore, transaction: string, br
   if (outcome !== undefined) return isFailure(outcome) ? 'abort' : 'commit';
   // A step that has begun but has no outcome may still fail, so its branch is undecided.
   return found.state === 'committing' && recordOf(BEGIN + branch) !== undefined ? 'open' : 'commit';
-}
-
-/** @throws InvalidOptionError */
-export function checkStore(store: DecisionStore): DecisionStore {
-  if (typeof (Object(store) as DecisionStore).get === 'function') return store;
-  const allowed = 'the store in which the coordinator keeps its decisions, such as its TransactionStore';
-  throw new InvalidOptionError('store', store, allowed);
 }

@@ -6,7 +6,6 @@
 import { parseStored, stringifyStored } from '../../base/codec/stored-json.ts';
 import { mapInstances } from '../../base/codec/value-types.ts';
 import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { sharedSymbol } from '../../base/core/copies.ts';
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import type { Database } from '../../io/sql/database.ts';
 import { classifySqlError } from '../../io/sql/errors.ts';
@@ -61,11 +60,6 @@ export interface BranchFenceOptions {
  * wins, and concurrent calls wait for it.
  */
 export class BranchFence {
-  /** @internal */
-  static get classId(): symbol {
-    return sharedSymbol('BranchFence');
-  }
-
   readonly database: Database;
   readonly #table: SqlTable;
   readonly #insert: Statement;

@@ -206,13 +206,8 @@ describe('LeaseMutex options', () => {
     { namespace: 'Shop' },
     { owner: 'a'.repeat(254) },
     { owner: '\ud800' },
-    { random: 0.5 as never },
   ])('rejects the options %j', (options) => {
     expect(() => new LeaseMutex(client, 'jobs', options)).toThrow(new RegExp(`^${Object.keys(options)[0]} is`));
-  });
-
-  it('rejects a client that was not awaited', () => {
-    expect(() => new LeaseMutex(Promise.resolve(client) as never, 'jobs')).toThrow('await connectKubernetes()');
   });
 
   it('uses the host name as the default owner', async () => {

@@ -205,7 +205,6 @@ describe('the shard layout', () => {
     { ttlMs: 999 },
     { drainMs: -1 },
     { run: 1 as never },
-    { owns: 'no' as never },
   ])('openShards rejects %j without writing the layout', async (wrong) => {
     const store = memoryStore();
     const refusal = { code: 'invalid-option', message: expect.stringContaining(Object.keys(wrong)[0]!) };

@@ -6,13 +6,9 @@ import { expect, it, onTestFinished } from 'vitest';
 import { processHolds } from '../../../src/base/waiting/process-hold.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import {
-  AtBranches,
   BranchFence,
   Database,
-  Inbox,
   inDatabase,
-  Notifications,
-  Outbox,
   sqliteDatabase,
   TransactionTable,
 } from '../../../src/entries/transaction.ts';
@@ -72,21 +68,6 @@ it('concurrent transactions on one SQLite handle do not interleave when they awa
   await Promise.all([expect(failing).rejects.toThrow('no'), add('first', () => {}), add('second', () => {})]);
   const notes = await database.connection((query) => query('SELECT note FROM notes'));
   expect(notes).toEqual([{ note: 'first' }, { note: 'second' }]);
-});
-
-it.each([AtBranches, BranchFence, Inbox, Notifications, Outbox, TransactionTable])(
-  '%o suggests sqliteDatabase(handle) when given a raw driver handle',
-  (Kind) => {
-    expect(() => new Kind(new DatabaseSync(':memory:') as never)).toThrow(
-      /the database is .* sqliteDatabase\(handle\)/,
-    );
-  },
-);
-
-it('`inDatabase` requires a `BranchFence` and a `run` function', () => {
-  const database = sqliteDatabase(new DatabaseSync(':memory:'));
-  expect(() => inDatabase(database as never, { run: () => 1 })).toThrow('such as new BranchFence(database)');
-  expect(() => inDatabase(new BranchFence(database), (() => 1) as never)).toThrow('run');
 });
 
 const busy = Object.assign(new Error('database is locked'), { code: 'SQLITE_BUSY' });

@@ -59,7 +59,6 @@ export async function connectConsul(options: ConsulOptions = {}): Promise<Coordi
     options,
     `endpoints token prefix encodePrefix minTtlMs fetch lazyConnect ${SERVER_KEYS}`,
   );
-  if (typeof token !== 'string') throw new InvalidOptionError('token', typeof token, 'a string with an ACL token');
   if (/[^ -~]/.test(token.trim())) throw new InvalidOptionError('token', 'not printable ASCII', 'one line of ASCII');
   const settings = checkHttpOptions(options, '127.0.0.1:8500');
   if (!encodePrefix && !isLiteral(settings.prefix))

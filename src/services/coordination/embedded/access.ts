@@ -1,7 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
-import { pickOptions } from '../../../base/core/options.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -9,7 +8,7 @@ import type { CallSettings } from '../../../replication/state/caller.ts';
 import type { WithRouteSignal, WithPayloadLimit } from '../../../replication/state/client.ts';
 import type { Calls } from '../../../replication/state/define.ts';
 import { warnerFor, type StoreOptions } from '../background.ts';
-import { createStore, STORE_KEYS } from '../create-store.ts';
+import { EngineStore } from '../create-store.ts';
 import { internalsOf } from '../internals.ts';
 import type { CoordinationStore } from '../store.ts';
 import { retryCall, signalOf } from '../waits.ts';
@@ -65,7 +64,7 @@ export function createLeaseGranter(client: Pick<StoreAccess, 'with'>, random = s
 
 /** Wraps a `StoreAccess` in a `CoordinationStore`. */
 export function createEmbeddedStore(access: StoreAccess, options: StoreOptions = {}): CoordinationStore {
-  const store = createStore(new EmbeddedEngine(access), pickOptions(options, STORE_KEYS));
+  const store = new EngineStore(new EmbeddedEngine(access), options);
   internalsOf(store).access = access;
   return store;
 }

@@ -4,7 +4,7 @@
  */
 import { toBinary } from '../../../base/core/binary-text.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { warnerFor } from '../background.ts';
 import { checkKey, checkPrefix, checkRevision, checkSession, checkValue } from '../checks.ts';
@@ -71,9 +71,9 @@ export async function transact(
   const { if: conditions = [], then, else: otherwise = [] } = transaction;
   checkOptionKeys('a transaction', transaction, 'if then else', warnerFor(store));
   const answer = access.with({ signal: signalOf('transact', options, warnerFor(store)) }).transact({
-    compare: checkList('if', conditions, 'conditions').map((condition) => toComparison(store, condition)),
-    success: checkList('then', then, 'steps').map((step) => toOperation(store, step)),
-    failure: checkList('else', otherwise, 'steps').map((step) => toOperation(store, step)),
+    compare: Array.from(conditions, (condition) => toComparison(store, condition)),
+    success: Array.from(then, (step) => toOperation(store, step)),
+    failure: Array.from(otherwise, (step) => toOperation(store, step)),
   });
   const { succeeded, revision, results } = await awaitCall('transact', 'writes', answer);
   const entries = results.map((result) => {

@@ -112,8 +112,6 @@ export async function openEtcdServer(store: StoreMember<ReplicaNode>, options: E
     options,
     'listen advertiseUrl tls hosts token cluster onError log',
   );
-  if (!('contents' in Object(store)))
-    throw new InvalidOptionError('store', store, 'a member, as openStore or openStoreReplica returns it');
   const [guard, listen] = [new RequestGuard(options), checkListenIsSafe(options)];
   const calls = new EtcdCalls(store);
   const member = new EtcdMember(store, checkNodeId('cluster', cluster), {

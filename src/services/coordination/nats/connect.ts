@@ -1,6 +1,6 @@
 import type * as Transport from '@nats-io/transport-node';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.ts';
 import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.ts';
 import type { CoordinationStore } from '../store.ts';
@@ -101,7 +101,7 @@ export async function connectNats(options: NatsOptions): Promise<CoordinationSto
 }
 
 function checkServers(servers: NatsOptions['servers']): readonly string[] {
-  const serverUrls = typeof servers === 'string' ? [servers] : checkList('servers', servers, 'addresses');
+  const serverUrls = typeof servers === 'string' ? [servers] : [...servers];
   if (serverUrls.some((server) => server.includes('@'))) {
     throw new InvalidOptionError(
       'servers',

@@ -57,9 +57,8 @@ export function listeningPool(
 
 /** Runs each statement on a connection of a database. @throws InvalidOptionError */
 export function createLazyQuery(database: Database): LazyQuery {
-  const { dialect } = Object(database) as Partial<Database>;
-  if (dialect !== 'postgres')
-    throw new InvalidOptionError('database', dialect ?? typeof database, 'what postgresDatabase(pool) returns');
+  const { dialect } = database;
+  if (dialect !== 'postgres') throw new InvalidOptionError('database', dialect, 'what postgresDatabase(pool) returns');
   return (text, values, signal) =>
     scopeToCall(database, signal)
       .connection(async (query, discard) => {

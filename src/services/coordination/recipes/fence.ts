@@ -1,6 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkOptions } from '../../../base/core/options.ts';
-import { isPromise } from '../../../base/core/callback-results.ts';
 
 /** The fencing data that a request carries: a `Grant`, or its JSON form. */
 export interface Fenced {
@@ -70,7 +69,6 @@ export class Fence {
    * @throws InvalidOptionError
    */
   check(request: Fenced | { readonly queue: string; readonly token: number }): void {
-    if (isPromise(request)) throw new InvalidOptionError('request', request, 'a grant: await the lock first');
     const fenced = toFenced(checkOptions('request', request, 'the grant of a lock, or its JSON form'));
     const { engine: rawEngine, token: rawToken, isShared = false } = fenced;
     const engine = checkEngine('engine', rawEngine);

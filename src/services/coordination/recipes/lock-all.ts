@@ -1,7 +1,6 @@
 import { isInstance, INTERNALS } from '../../../base/core/copies.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { asRefusal } from '../../../base/core/interruption.ts';
-import { checkList } from '../../../base/core/options.ts';
 import { linkAbort, withAnySignal } from '../../../base/waiting/index.ts';
 import { warnerFor } from '../background.ts';
 import { internalsOf } from '../internals.ts';
@@ -52,7 +51,7 @@ export class HeldLocks implements AsyncDisposable {
  * @throws InvalidOptionError for a lock that is given twice
  */
 export function lockAll(locks: Iterable<QueueLock>, options: LockOptions = {}): Promise<HeldLocks> {
-  const requested = checkLocks(checkList('locks', locks, 'locks'));
+  const requested = checkLocks([...locks]);
   const ordered = requested.toSorted((a, b) => (a.prefix < b.prefix ? -1 : 1));
   const description = `the locks ${ordered.map(({ prefix }) => prefix).join(' ')}`;
   const { store } = requested[0]!;

@@ -40,14 +40,7 @@ const usedKeys = /* @__PURE__ */ sharedWeakMap<Membership, Set<string>>('usedKey
 export class MemberRegistry implements ServiceRegistry {
   readonly #membership: Membership;
 
-  /** @throws InvalidOptionError */
   constructor(membership: Membership) {
-    if (typeof (membership as Partial<Membership> | undefined)?.setMetadataEntry !== 'function')
-      throw new InvalidOptionError(
-        'membership',
-        membership,
-        'a Membership from openMembership; with a store, use Registry',
-      );
     this.#membership = membership;
   }
 

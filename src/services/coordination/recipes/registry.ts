@@ -1,4 +1,3 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { Report, ReportOptions, Warner } from '../../../base/core/report.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
@@ -54,9 +53,6 @@ export class Registry implements ServiceRegistry {
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, options: RegistryOptions = {}) {
     const { ttlMs = 15_000 } = checkOptionKeys('Registry', options, 'ttlMs onError log');
-    const candidate = Object(store) as Partial<CoordinationStore>;
-    if (candidate.list === undefined && candidate.watch === undefined && candidate.openSession === undefined)
-      throw new InvalidOptionError('store', store, 'a store; for a membership use MemberRegistry');
     this.#store = store;
     this.#warner = warnerFor(store, options);
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 1, integer: false });

@@ -1,4 +1,3 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkServerOptions } from '../../../io/client/settings.ts';
 import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess } from '../../../io/redis/address.ts';
@@ -49,7 +48,6 @@ export async function connectRedis(options: RedisOptions): Promise<CoordinationS
   const { url, keyPrefix = 'quorate:', pollMs = 1000 } = options;
   checkOptionKeys('connectRedis', options, `${ACCESS_KEYS} keyPrefix pollMs lazyConnect ${SERVER_KEYS}`);
   const settings = checkServerOptions(options);
-  if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
   const address = parseRedisAddress(url, options);
   const prefix = address.kind === 'cluster' ? withHashTag(keyPrefix) : keyPrefix;
   checkNumber('pollMs', pollMs, { min: 1 });

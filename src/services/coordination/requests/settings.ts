@@ -1,6 +1,5 @@
 /** Validates the options that the HTTP-based stores (etcd and Consul) share. */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList } from '../../../base/core/options.ts';
 import { resolveFetch } from '../../../io/client/platform-fetch.ts';
 import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.ts';
 import type { EngineTls } from '../../../io/client/tls.ts';
@@ -32,7 +31,6 @@ export interface HttpSettings extends ServerSettings, Requester {
 export function checkHttpOptions(options: HttpOptions, address: string): HttpSettings {
   const settings = checkServerOptions(options);
   const { endpoints = address, prefix = '' } = options;
-  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a string');
   const urls = checkEndpoints(endpoints, settings.tls === null ? 'http' : 'https', address);
   return { ...settings, prefix, endpoints: urls, ...createRequester(options.fetch, settings.tls ?? {}) };
 }
@@ -50,7 +48,7 @@ function createRequester(fetch: Fetch | undefined, tls: EngineTls): Requester {
 /** Validates server addresses, and normalizes them to base URLs. */
 function checkEndpoints(endpoints: string | readonly string[], scheme: 'http' | 'https', address: string): string[] {
   const example = `${scheme}://${address}`;
-  const list = typeof endpoints === 'string' ? [endpoints] : checkList('endpoints', endpoints, 'URLs');
+  const list = typeof endpoints === 'string' ? [endpoints] : [...endpoints];
   if (list.length === 0) throw new InvalidOptionError('endpoints', endpoints, `at least one URL, such as ${example}`);
   return list.map((endpoint) => {
     const text = /^https?:\/\//i.test(endpoint) ? endpoint : `${scheme}://${endpoint}`;

@@ -1,12 +1,12 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import type { Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
-import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
+import { checkTable } from '../../../io/sql/table.ts';
 import type { StoreOptions } from '../background.ts';
-import { createStore, STORE_KEYS } from '../create-store.ts';
+import { EngineStore, STORE_KEYS } from '../create-store.ts';
 import { createUnlessOtherStore, type StoreTarget } from '../other-store.ts';
 import type { CoordinationStore } from '../store.ts';
 import { SqlStoreEngine } from './engine.ts';
@@ -60,7 +60,7 @@ export function sqlStore(options: SqlStoreOptions): SqlStore {
     query: (text) => database.connection((query) => query(text)),
     warner: new Reporter(options),
   };
-  const connections = { database: checkDatabase(database), listen: undefined, log: options.log };
+  const connections = { database, listen: undefined, log: options.log };
   if (database.dialect !== 'postgres') return sqlStoreOn(connections, { ...options, prefix });
   return sqlStoreOn(connections, { ...options, prefix }, (create, qualifier) =>
     createUnlessOtherStore({ ...target, table: qualifier + target.table }, create),
@@ -82,7 +82,7 @@ export function sqlStoreOn(
     ...(pollMs !== undefined && { pollMs: checkNumber('pollMs', pollMs, { min: 1 }) }),
     ...(callTimeoutMs !== undefined && { callTimeoutMs: checkNumber('callTimeoutMs', callTimeoutMs, { min: 1 }) }),
   });
-  return Object.assign(createStore(engine, pickOptions(options, STORE_KEYS)), {
+  return Object.assign(new EngineStore(engine, options), {
     schema: [...engine.access.schema],
     createTables: () => engine.access.createTables(),
   });

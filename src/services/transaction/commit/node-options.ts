@@ -1,9 +1,8 @@
 import type { FixedMembers } from '../../../base/core/members.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { ReportOptions } from '../../../base/core/report.ts';
-import { checkMethods } from '../../../io/driver/check-methods.ts';
 import { setAddresses } from '../../../io/driver/member-addresses.ts';
-import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.ts';
+import { resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.ts';
 import type { Participant } from './participant.ts';
 import type { AnyCommitProtocol } from './protocol.ts';
 import { twoPhaseCommit } from './two-phase/protocol.ts';
@@ -52,12 +51,8 @@ const NOTHING_TO_COMMIT: Participant = { prepare: () => 'no', commit: () => {}, 
 export function resolveCommitNodeOptions(options: CommitNodeOptions): ResolvedCommitNodeOptions {
   checkOptionKeys('CommitNode.open', options, OPTION_KEYS);
   const { protocol = twoPhaseCommit(), participant = NOTHING_TO_COMMIT, callTimeoutMs = 10_000 } = options;
-  checkMethods('protocol', protocol, ['create'], 'a protocol of quorate/transaction/commit, such as twoPhaseCommit()');
   const { members, ...node } = resolveNodeOptions(options, protocol.name);
-  const methods = ['prepare', 'commit', 'abort'];
-  checkMethods('participant', participant, methods, `an object with the methods ${methods.join(', ')}`);
   checkNumber('callTimeoutMs', callTimeoutMs, { min: 1, integer: false });
-  const reporting = checkReporting(options);
   setAddresses(node.transport, members);
-  return { ...node, protocol, participant, callTimeoutMs, ...reporting };
+  return { ...node, protocol, participant, callTimeoutMs, onError: options.onError, log: options.log };
 }

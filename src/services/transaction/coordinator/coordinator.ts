@@ -4,7 +4,7 @@
  * or ended, which triggers an early poll.
  */
 import type { Cancel } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
+import { ClosedError, isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { checkSignal, holdProcessUntil, unlessAborted, observeLease, Lifetime } from '../../../base/waiting/index.ts';
@@ -20,13 +20,7 @@ import { needsAttentionError, rethrowToCaller } from './errors.ts';
 import { EventSender } from './event-sender.ts';
 import { Housekeeping } from './housekeeping.ts';
 import { TransactionOperator } from './operator.ts';
-import {
-  checkCoordinatorOptions,
-  checkSagas,
-  isSaga,
-  type CoordinatorOptions,
-  type CoordinatorSettings,
-} from './options.ts';
+import { checkCoordinatorOptions, checkSagas, type CoordinatorOptions, type CoordinatorSettings } from './options.ts';
 import { PollSchedule } from './poll-schedule.ts';
 import { enqueue, unknownTransaction } from './requests.ts';
 import { ResultReader } from './result-reader.ts';
@@ -211,7 +205,6 @@ export class Coordinator implements AsyncDisposable {
 
   #toStartRequest(definition: AnySaga, id: string, input: unknown): StartRequest {
     this.#lifetime.requireOpen();
-    if (!isSaga(definition)) throw new InvalidOptionError('the transaction', definition, 'created by saga()');
     const name = storedName(definition.name, definition.options.version);
     return { id, name, input: encodeInput(input) };
   }

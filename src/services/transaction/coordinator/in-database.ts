@@ -2,8 +2,7 @@
  * Saga steps (branches) that change a SQL database. A fence is a deduplication table in that database. Each operation
  * writes a row to it in the same transaction as its work, which detects repeated and reordered calls.
  */
-import { isInstance } from '../../../base/core/copies.ts';
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { FinalError } from '../../../base/waiting/retry-decision.ts';
 import { handlerTransaction, withinHandlerQuota } from '../../../io/sql/handler-share.ts';
@@ -41,11 +40,8 @@ export interface DatabaseWork<Result> {
  * in the same transaction as its work.
  *
  * @param fence - a fence in the database that the branch changes
- * @throws InvalidOptionError
  */
 export function inDatabase<Result>(fence: BranchFence, work: DatabaseWork<Result>): RecallingBranch<Result> {
-  if (!isInstance(fence, BranchFence))
-    throw new InvalidOptionError('fence', fence, 'a BranchFence, such as new BranchFence(database)');
   const { confirm, cancel, alwaysCancel = false } = work;
   checkOptionKeys('inDatabase', work, 'run confirm cancel alwaysCancel');
   const runAndCheck = (context: BranchContext) => async (query: Query) => {

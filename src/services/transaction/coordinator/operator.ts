@@ -2,14 +2,13 @@ import { INTERNALS } from '../../../base/core/copies.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { ABORT, BEGIN, CHILD, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.ts';
-import {
-  checkStore,
-  type ListOptions,
-  type StepRecord,
-  type TransactionCount,
-  type TransactionHistory,
-  type TransactionRecord,
-  type TransactionStore,
+import type {
+  ListOptions,
+  StepRecord,
+  TransactionCount,
+  TransactionHistory,
+  TransactionRecord,
+  TransactionStore,
 } from '../store/store.ts';
 import { parentOf, tellParent } from './child-records.ts';
 import { storedError } from './errors.ts';
@@ -79,13 +78,12 @@ export class TransactionOperator {
   readonly #store: TransactionStore;
   readonly #afterAbort: ((id: string) => unknown) | undefined;
 
-  /** @throws InvalidOptionError */
   constructor(store: TransactionStore);
   /** @param afterAbort - awaited before `abort` resolves @internal */
   constructor(store: TransactionStore, afterAbort: (id: string) => unknown);
   constructor(store: TransactionStore, afterAbort?: (id: string) => unknown) {
     this.#afterAbort = afterAbort;
-    this.#store = checkStore(store);
+    this.#store = store;
     Object.defineProperty(this, INTERNALS, { value: { store } });
   }
 

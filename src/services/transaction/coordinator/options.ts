@@ -1,10 +1,10 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../../base/core/system.ts';
-import { checkStore, type TransactionStore } from '../store/store.ts';
+import type { TransactionStore } from '../store/store.ts';
 import type { AnySaga } from './saga.ts';
 import { sharedTurn } from './outcome-queue.ts';
 
@@ -101,7 +101,7 @@ export function checkCoordinatorOptions(options: CoordinatorOptions): Coordinato
     return (id, _, error) => report(error, id);
   };
   return {
-    store: checkStore(store),
+    store,
     maxRunning: checkNumber('maxRunning', maxRunning, { min: 1 }),
     maxWaiting: checkNumber('maxWaiting', maxWaiting, { min: 1 }),
     leaseMs,
@@ -130,15 +130,9 @@ export function refuseListedSagas(options: object, key: string): void {
   if (sagas !== undefined) throw new InvalidOptionError(key, sagas, 'left out; pass the sagas to work() instead');
 }
 
-export function isSaga(definition: unknown): boolean {
-  return typeof (Object(definition) as Partial<AnySaga>).run === 'function';
-}
-
 /** @throws InvalidOptionError */
 export function checkSagas(sagas: readonly AnySaga[]): readonly AnySaga[] {
-  const definitions = checkList('sagas', sagas, 'sagas');
-  if (!definitions.every(isSaga))
-    throw new InvalidOptionError('sagas', sagas, 'a list of sagas, each created by saga()');
+  const definitions = [...sagas];
   const names = definitions.map(({ name }) => name);
   const duplicate = names.find((name, index) => names.indexOf(name) !== index);
   if (duplicate !== undefined) throw new InvalidOptionError('sagas', duplicate, 'a list without duplicate names');

@@ -4,7 +4,6 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { Warner } from '../../../base/core/report.ts';
 import { checkName } from '../../../io/sql/table.ts';
 import type { ChildCall } from './children.ts';
-import { isSaga } from './options.ts';
 import { encodeInput } from './results.ts';
 import type { AnySaga, ChildOptions, FunctionStepOptions, SagaStep } from './saga.ts';
 import type { SagaSelectOptions } from './select.ts';
@@ -48,7 +47,6 @@ export function createSagaStep(host: SagaStepHost, version: number, warner: Warn
     child: (name: string, definition: AnySaga, input?: unknown, options: ChildOptions<unknown> = {}) =>
       createStepPromise((call) => {
         checkStepName(name);
-        if (!isSaga(definition)) throw new InvalidOptionError('the child', definition, 'created by saga()');
         const { id, undo } = checkOptionKeys('child', options, 'id undo', warner);
         if (id !== undefined) checkName('id', id);
         const child = { definition, id, input: encodeInput(input) };

@@ -5,7 +5,7 @@ import { type Report, type ReportOptions, Reporter } from '../../../base/core/re
 import { sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { asBuiltIn, markOperation, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.ts';
-import { checkStore, readDecision, type Decision, type DecisionStore } from '../decision.ts';
+import { readDecision, type Decision, type DecisionStore } from '../decision.ts';
 import { BranchFence } from '../fence.ts';
 import { endBranch, nameOf, runFenced, type BranchNames } from '../finish.ts';
 import { HeldSlots } from './slots.ts';
@@ -78,7 +78,7 @@ export class HeldBranches {
     const { askAfterMs = defaultUpTo(8000, options.maxHoldMs), maxHoldMs = Math.max(60_000, askAfterMs) } = options;
     const { lockTimeoutMs = 3000, table = 'quorate_fence' } = options;
     this.#options = {
-      store: checkStore(store),
+      store,
       askAfterMs: checkNumber('askAfterMs', askAfterMs, { min: 1 }),
       maxHoldMs: checkNumber('maxHoldMs', maxHoldMs, { min: askAfterMs }),
       maxOpen: checkNumber('maxOpen', maxOpen, { min: 1 }),

@@ -4,7 +4,7 @@
  */
 import { callListeners } from '../../../base/core/call-listener.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkNumber } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../base/core/options.ts';
 import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { decideRetry } from '../../../base/waiting/retry-decision.ts';
 import type { MessageTable, StoredMessage } from './message-table.ts';
@@ -90,8 +90,8 @@ export const publishedPauses = {
 
 /** Validates a retry schedule. @throws InvalidOptionError */
 export function checkRetryDelays(option: string, pauses: Pauses): Pauses {
-  const isPause = (ms: unknown): boolean => typeof ms === 'number' && ms >= 0 && ms <= 1e10;
-  const list = checkList(option, pauses, 'pauses');
+  const isPause = (ms: number): boolean => ms >= 0 && ms <= 1e10;
+  const list = [...pauses];
   if (list.length > 0 && list.every(isPause)) return list;
   throw new InvalidOptionError(option, pauses, 'a list of pauses in milliseconds, with at least one item');
 }

@@ -2,7 +2,6 @@
  * Half messages: a message is first stored as pending, then its local transaction runs, and the message moves to the
  * outbox only if that transaction commits. A background check settles the messages of senders that died in between.
  */
-import { isInstance } from '../../../base/core/copies.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { type Report, type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
@@ -71,8 +70,6 @@ export class HalfMessages {
     checkOptionKeys('HalfMessages', options, 'producer outbox fence checkAfterMs onError log');
     if (typeof producer !== 'string' || !/^\w{1,20}$/.test(producer))
       throw new InvalidOptionError('producer', producer, '1 to 20 letters, digits and _');
-    if (!isInstance(outbox, Outbox)) throw new InvalidOptionError('outbox', outbox, 'an Outbox');
-    if (!isInstance(fence, BranchFence)) throw new InvalidOptionError('fence', fence, 'a BranchFence');
     this.#checkAfterMs = checkNumber('checkAfterMs', checkAfterMs, { min: 0, max: 1e9 });
     observeLease(outbox.database.clock, checkAfterMs, () => this.#openSends > 0);
     this.#outbox = outbox;

@@ -2,7 +2,6 @@
  * The transactional outbox. A relay deletes each message once it is sent, so all relays of a table must have the same
  * target; the `rivals` guard detects a relay that has a different one.
  */
-import { sharedSymbol } from '../../../base/core/copies.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
@@ -108,11 +107,6 @@ const ADAPTER_CONCURRENCY = 256;
  * should use an `Inbox` or be idempotent.
  */
 export class Outbox {
-  /** @internal */
-  static get classId(): symbol {
-    return sharedSymbol('Outbox');
-  }
-
   readonly database: Database;
   readonly #table: MessageTable;
 

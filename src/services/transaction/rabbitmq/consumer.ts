@@ -1,11 +1,5 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import {
-  ClosedError,
-  InvalidOptionError,
-  isQuorateError,
-  MalformedError,
-  QuorateError,
-} from '../../../base/core/errors.ts';
+import { ClosedError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asInterruption } from '../../../base/core/interruption.ts';
@@ -208,10 +202,6 @@ function resolveSettings(options: RabbitMqConsumerOptions, handler: RabbitMqHand
   checkOptionKeys('consumeRabbitMq', options, keys);
   const { prefetch = 32, maxAttempts = 10, backoffMs = 1000, drainMs = 8000, clock = systemClock } = options;
   const { maxBackoffMs = Math.max(60_000, backoffMs), deadLetters = 'queue' } = options;
-  if (deadLetters !== 'queue' && deadLetters !== 'reject')
-    throw new InvalidOptionError('deadLetters', deadLetters, "'queue' or 'reject'");
-  if (typeof (inbox as Partial<Inbox> | undefined)?.run !== 'function')
-    throw new InvalidOptionError('inbox', inbox, 'an Inbox');
   const reporter = new Reporter<[FailedDelivery?]>(options);
   const fieldsOf = (failed?: FailedDelivery) => ({ id: failed?.id, attempt: failed?.attempt, isDead: failed?.isDead });
   return {

@@ -45,8 +45,6 @@ export class AmqpSession {
     const limit = { clock, timeoutMs, signal, what: 'the attempt to connect to RabbitMQ', outcome: 'failed' as const };
     return withTimeout(limit, async (limitSignal) => {
       const connection = await connect();
-      if (typeof (connection as Partial<AmqpConnection> | undefined)?.createConfirmChannel !== 'function')
-        throw new InvalidOptionError('the result of connect', typeof connection, 'a connection of amqplib');
       const session = new AmqpSession(connection, clock);
       const unwatch = onAbort(limitSignal, () => void session.close());
       try {

@@ -1,4 +1,3 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { tryOrUndefined } from '../../../base/core/callback-results.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import type { Query } from '../../../io/sql/query.ts';
@@ -244,13 +243,6 @@ export const RESTARTED = { state: 'open', owner: null, output: null, attempts: 0
 export function checkFreshHistory({ name, steps }: FreshHistory): void {
   checkName('name', name);
   for (const step of steps) checkName('step', step.name);
-}
-
-/** @throws InvalidOptionError if the value is not a transaction store */
-export function checkStore(store: TransactionStore): TransactionStore {
-  const { claim } = Object(store) as { readonly claim?: unknown };
-  if (typeof claim === 'function') return store;
-  throw new InvalidOptionError('store', store, 'a store of transactions, such as new TransactionTable(database)');
 }
 
 /**

@@ -5,7 +5,7 @@ import type { Database } from '../../../io/sql/database.ts';
 import type { Query } from '../../../io/sql/query.ts';
 import { OWN_SCHEMA, readLimitOption, storableReason } from '../../../io/sql/table.ts';
 import { asBuiltIn, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
-import { checkStore, readDecision, type DecisionStore } from '../decision.ts';
+import { readDecision, type DecisionStore } from '../decision.ts';
 import { BranchFence } from '../fence.ts';
 import { endBranch, nameOf, runFenced } from '../finish.ts';
 import { Admission } from './admission.ts';
@@ -257,7 +257,6 @@ export class XaBranches {
   async recover(options: XaRecoveryOptions): Promise<readonly RecoveredBranch[]> {
     const { store, olderThanMs = 60_000, orphanAfterMs = 600_000 } = options;
     checkOptionKeys('recover', options, 'store olderThanMs orphanAfterMs');
-    checkStore(store);
     checkNumber('olderThanMs', olderThanMs, { min: 0 });
     checkNumber('orphanAfterMs', orphanAfterMs, { min: 0 });
     const recovered: RecoveredBranch[] = [];

@@ -37,14 +37,10 @@ describe('a Consul error response', () => {
 
 it.each([
   ['endpoints', { endpoints: [] }],
-  ['token', { token: 5 }],
   ['token', { token: 'two\nlines' }],
-  ['prefix', { prefix: 5 }],
   ['prefix', { prefix: 'a/../', encodePrefix: false }],
-  ['encodePrefix', { encodePrefix: 'no' }],
   ['callTimeoutMs', { callTimeoutMs: 0 }],
   ['minTtlMs', { minTtlMs: 0 }],
-  ['fetch', { fetch: 'fetch' }],
 ])('`connectConsul` rejects an invalid %s option', async (option, options) => {
   expect(await connectError(200, '', options as ConsulOptions)).toMatchObject({ code: 'invalid-option', option });
 });

@@ -99,10 +99,7 @@ describe('connectEtcd', () => {
     ['endpoints', { endpoints: 'http://' }],
     ['username', { password: 'secret' }],
     ['password', { username: 'root' }],
-    ['prefix', { prefix: 5 }],
     ['callTimeoutMs', { callTimeoutMs: 0 }],
-    ['fetch', { fetch: 'fetch' }],
-    ['clock', { clock: {} }],
   ])('rejects an invalid %s option', async (option, options) => {
     expect(await connectError(200, '{}', options as EtcdOptions)).toMatchObject({ code: 'invalid-option', option });
   });

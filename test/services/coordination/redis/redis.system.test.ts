@@ -83,7 +83,6 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     const wrong = open({ url: 'http://me:secret@host' });
     await expect(wrong).rejects.toMatchObject({ code: 'invalid-option', option: 'url' });
     await expect(wrong).rejects.not.toThrow(/secret/);
-    await expect(open({ keyPrefix: 5 as never })).rejects.toMatchObject({ option: 'keyPrefix' });
   });
 
   it.concurrent.each(['sec/ret', 'sec#ret', 'sec?ret', 'sec%ret'])(

@@ -59,7 +59,6 @@ it.each([
   ['root', { root: '/a/../b' }],
   ['username', { password: 'secret' }],
   ['callTimeoutMs', { callTimeoutMs: 0 }],
-  ['clock', { clock: {} }],
 ])('`connectZooKeeper` rejects an invalid %s option', async (option, options) => {
   const connected = connectZooKeeper(options as ZooKeeperOptions);
   await expect(connected).rejects.toMatchObject({ code: 'invalid-option', option });

@@ -1,5 +1,4 @@
 import type { NodeId } from '../../../../base/core/node-id.ts';
-import { checkMethods } from '../../../../io/driver/check-methods.ts';
 import { resolveRoundOptions, type RoundOptions } from '../looping-machine.ts';
 import { checkNodeIds } from '../names.ts';
 import type { DecisionLog } from '../protocol.ts';
@@ -52,6 +51,5 @@ export interface ResolvedTwoPhaseOptions extends RoundOptions {
 export function resolveTwoPhaseOptions(options: TwoPhaseOptions): ResolvedTwoPhaseOptions {
   const rounds = resolveRoundOptions(options);
   const { decisions = null } = options;
-  if (decisions !== null) checkMethods('decisions', decisions, ['record'], 'a DecisionLog: see replicatedDecisions');
   return { ...rounds, decisions, coordinators: checkNodeIds('coordinators', options.coordinators ?? []) };
 }
