@@ -1,4 +1,5 @@
 import { MalformedError } from '../../../base/core/errors.ts';
+import { listOf, parseFields, text } from '../../../base/core/fields.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { isCount } from '../../../base/core/parsing.ts';
 import type { Report } from '../../../base/core/report.ts';
@@ -210,9 +211,11 @@ export class StoreService {
 /** Validates the body of a client's request. @throws MalformedError */
 function parseRequest(body: unknown): StoreRequest {
   if (body === 'status') return body;
-  const { watch, skip, roomBytes, renew, left } = Object(body) as Readonly<Record<string, unknown>>;
-  if (isStringArray(renew)) return { renew };
-  if (isStringArray(left)) return { left };
+  const leases =
+    parseFields<{ renew: string[] }>(body, { renew: listOf(text) }) ??
+    parseFields<{ left: string[] }>(body, { left: listOf(text) });
+  if (leases !== undefined) return leases;
+  const { watch, skip, roomBytes } = Object(body) as Readonly<Record<string, unknown>>;
   const { from, to, after } = Object(watch) as Partial<Record<keyof WatchRequest, unknown>>;
   const isRange = typeof from === 'string' && (to === undefined || typeof to === 'string');
   const sizeOption = typeof roomBytes === 'number' && { roomBytes };
@@ -221,8 +224,4 @@ function parseRequest(body: unknown): StoreRequest {
   throw new MalformedError(
     'the member does not know this request; if the client has a newer version, upgrade the members first',
   );
-}
-
-function isStringArray(value: unknown): value is readonly string[] {
-  return Array.isArray(value) && value.every((text) => typeof text === 'string');
 }

@@ -5,7 +5,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import { checkList } from '../../../base/core/options.ts';
-import { nodeId, parseList, type Parse } from '../../../base/core/fields.ts';
+import { listOf, nodeId, oneOf, type Parse } from '../../../base/core/fields.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from './participant.ts';
 
 /** The most participants that a transaction may have. */
@@ -42,11 +42,6 @@ export function checkParticipants(participants: Iterable<NodeId>): readonly Node
   throw new InvalidOptionError('participants', distinct.length, `a list of 1 to ${MAX_PARTICIPANTS} node ids`);
 }
 
-/** Creates a parser that accepts only the given values. */
-export function oneOf<Value>(...values: readonly Value[]): Parse<Value> {
-  return (input) => values.find((value) => value === input);
-}
-
 /** Copies the valid optional fields of `input` to `parsed`. */
 export function withOptional<Value extends object>(
   parsed: Value | undefined,
@@ -68,7 +63,7 @@ export type WithoutOptionalFields<Value> = Value extends unknown
 
 // Parses a transaction name. This parser and those below cover the fields that all protocols share.
 export const transaction: Parse<string> = (input) => (isTransactionName(input) ? input : undefined);
-export const participants: Parse<NodeId[]> = (input) => parseList(input, nodeId, MAX_PARTICIPANTS);
+export const participants: Parse<NodeId[]> = /* @__PURE__ */ listOf(nodeId, MAX_PARTICIPANTS);
 export const decision = /* @__PURE__ */ oneOf<CommitDecision>('committed', 'aborted');
 export const vote = /* @__PURE__ */ oneOf<Vote>('yes', 'no', 'read-only');
 export const heuristic = /* @__PURE__ */ oneOf<HeuristicOutcome | null>('committed', 'aborted', 'mixed', null);

@@ -1,6 +1,6 @@
 import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { parseKind, type ParsersByType, type Parse } from '../../../base/core/fields.ts';
-import { decision, oneOf, transaction } from './names.ts';
+import { oneOf, parseKind, text, type Parse, type ParsersByType } from '../../../base/core/fields.ts';
+import { decision, transaction } from './names.ts';
 import type { CommitDecision } from './participant.ts';
 
 /** An audit record of a transaction that an operator ended by hand on a node, before that node knew the decision. */
@@ -28,13 +28,12 @@ const MAX_SETTLEMENTS = 1000;
 /** The longest reason, in characters. */
 const MAX_REASON_LENGTH = 1000;
 
-const parseString: Parse<string> = (value) => (typeof value === 'string' ? value : undefined);
 const parseNumber: Parse<number> = (value) => (typeof value === 'number' ? value : undefined);
 const RECORD_PARSERS: ParsersByType<SettlementRecord> = {
   settlement: {
     transaction,
     settled: decision,
-    reason: parseString,
+    reason: text,
     at: parseNumber,
     decided: /* @__PURE__ */ oneOf<CommitDecision | null>('committed', 'aborted', null),
   },

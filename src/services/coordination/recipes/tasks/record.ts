@@ -1,12 +1,10 @@
 import { stringifyStored } from '../../../../base/codec/stored-json.ts';
 import { MalformedError, QuorateError } from '../../../../base/core/errors.ts';
-import { isCount } from '../../../../base/core/parsing.ts';
+import { count, objectOf, oneOf, optional, parseFields, text } from '../../../../base/core/fields.ts';
 import { byteLength } from '../../../../base/core/utf8.ts';
 import type { Entry } from '../../entry.ts';
 import type { CoordinationStore } from '../../store.ts';
 import { parseObject } from '../json.ts';
-
-const STATES: readonly TaskState[] = ['waiting', 'running', 'split', 'done', 'failed'];
 
 /**
  * The state of a task. `waiting`: not yet due, or waiting for a worker. `running`: a worker has it. `split`: waiting
@@ -72,21 +70,25 @@ export function checkTaskSize({ engine, caps }: CoordinationStore, record: TaskR
   throw new QuorateError('too-large', `${why}; store its input elsewhere, and pass a reference`);
 }
 
+/** The fields that a worker relies on. A record keeps its other fields, which may come from a newer release. */
+const CHECKED_FIELDS = /* @__PURE__ */ (() => ({
+  id: text,
+  state: oneOf('waiting', 'running', 'split', 'done', 'failed'),
+  due: count,
+  attempts: count,
+  worker: optional(text),
+  parent: optional(objectOf({ id: text, part: count })),
+  parts: optional(count),
+  partsOver: optional(count),
+}))();
+
 /**
  * Parses and validates a stored task.
  *
  * @throws MalformedError if another program or a newer version wrote the entry
  */
-export function parseRecord({ key, text }: Entry): TaskRecord {
-  const record = (parseObject(text) ?? {}) as { readonly [Field in keyof TaskRecord]?: unknown };
-  const { id, state, due, attempts, parent = { id: '', part: 0 }, parts = 0, partsOver = 0 } = record;
-  const { id: parentId, part } = Object(parent) as { readonly id?: unknown; readonly part?: unknown };
-  const isRecord =
-    typeof id === 'string' &&
-    STATES.includes(state as TaskState) &&
-    [due, attempts, part, parts, partsOver].every(isCount) &&
-    typeof parentId === 'string' &&
-    ['string', 'undefined'].includes(typeof record.worker);
-  if (isRecord) return record as TaskRecord;
-  throw new MalformedError(`this version cannot read the task in ${key}; upgrade quorate, or delete the key`);
+export function parseRecord(entry: Entry): TaskRecord {
+  const record = parseObject(entry.text);
+  if (parseFields(record, CHECKED_FIELDS) !== undefined) return record as TaskRecord;
+  throw new MalformedError(`this version cannot read the task in ${entry.key}; upgrade quorate, or delete the key`);
 }

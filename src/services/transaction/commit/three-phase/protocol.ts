@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../../../base/core/options.ts';
-import { bool, count, parseKind, type ParsersByType } from '../../../../base/core/fields.ts';
+import { bool, count, oneOf, parseKind, type ParsersByType } from '../../../../base/core/fields.ts';
 import { LoopingMachine, resolveRoundOptions } from '../looping-machine.ts';
-import { decision, oneOf, participants, transaction, withOptional, type WithoutOptionalFields } from '../names.ts';
+import { decision, participants, transaction, withOptional, type WithoutOptionalFields } from '../names.ts';
 import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.ts';
 import { ThreePhaseCoordinator } from './coordinator.ts';
 import { resolveThreePhaseOptions, type ResolvedThreePhaseOptions, type ThreePhaseOptions } from './options.ts';

@@ -6,19 +6,19 @@ import type { Input } from '../../../../base/core/machine.ts';
 import type { NodeId } from '../../../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../../../base/core/options.ts';
 import {
+  bool,
   count,
   nodeId,
+  oneOf,
   parseKind,
   parseList,
-  bool,
-  type ParsersByType,
   type Parse,
+  type ParsersByType,
 } from '../../../../base/core/fields.ts';
 import { LoopingMachine } from '../looping-machine.ts';
 import {
   decision,
   heuristic,
-  oneOf,
   participants,
   transaction,
   vote,
