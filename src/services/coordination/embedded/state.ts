@@ -2,6 +2,7 @@
  * The replicated state machine of the embedded store: its commands, followed by its queries. Each key holds a row, the
  * tuple `[value, created, modified, version, lease]`.
  */
+import { assertInvariant } from '../../../base/core/invariant.ts';
 import { defineBuiltInState } from '../../../replication/state/define.ts';
 import { readPage, type PageRequest } from './pages.ts';
 import {
@@ -71,6 +72,7 @@ export const storeState = defineBuiltInState(
       if (state.leaseNumbers.has(id)) throw refusal('lease-exists', `there is a lease ${id}; choose another id`);
       if (state.leases.size >= MAX_LEASES) throw refusal('overloaded', `there are ${MAX_LEASES} leases; end some`);
       const leaseNumber = state.grants.add();
+      assertInvariant(!state.leases.has(leaseNumber), 'the sequence number of a lease is never reused');
       state.leases.set(leaseNumber, [id, ttlMs]);
       state.leaseNumbers.set(id, leaseNumber);
       return id;

@@ -1,3 +1,4 @@
+import { assertInvariant } from '../../../base/core/invariant.ts';
 import { ROW_BYTES } from './history.ts';
 import { FIRST_REVISION, headOf, rangeOf, ROW_FIELDS, type Row, type WritableStore } from './rows.ts';
 
@@ -37,6 +38,7 @@ export class RevisionWriter {
     const { rows, leaseNumbers, leased } = this.#state;
     if (lease !== '' && !leaseNumbers.has(lease)) throw refusal('session-lost', `there is no lease ${lease}`);
     const before = rows.get(key) ?? null;
+    if (before !== null) this.#assertReplaceable(before);
     const created = before?.[ROW_FIELDS.created] ?? this.revision;
     const version = (before?.[ROW_FIELDS.version] ?? 0) + 1;
     const row: Row = [value, created, this.revision, version, lease];
@@ -55,11 +57,18 @@ export class RevisionWriter {
     const { rows, leased } = this.#state;
     const before = rows.get(key);
     if (before === undefined) return false;
+    this.#assertReplaceable(before);
     rows.delete(key);
     if (before[ROW_FIELDS.lease] !== '') leased.delete(`${before[ROW_FIELDS.lease]} ${key}`);
     this.#recordChange(key, before);
     this.#changedBytes -= key.length + before[ROW_FIELDS.value].length + ROW_BYTES;
     return true;
+  }
+
+  #assertReplaceable(row: Row): void {
+    const lease = row[ROW_FIELDS.lease];
+    assertInvariant(row[ROW_FIELDS.modified] <= this.revision, 'the revision of a key never falls');
+    assertInvariant(lease === '' || this.#state.leaseNumbers.has(lease), 'no key belongs to an ended lease');
   }
 
   #recordChange(key: string, before: Row | null): void {
@@ -76,6 +85,7 @@ export class RevisionWriter {
     for (const key of leased.keys(rangeOf(prefix))) this.delete(key.slice(prefix.length));
     leases.delete(number);
     leaseNumbers.delete(lease);
+    assertInvariant(leases.size === leaseNumbers.size, 'each lease has one sequence number');
     return true;
   }
 
@@ -83,6 +93,7 @@ export class RevisionWriter {
   commit(): number {
     if (this.#changes === null) return this.revision - 1;
     const { history, writes, bytes, historyBytes } = this.#state;
+    assertInvariant(this.revision === FIRST_REVISION + writes.value + 1, 'each revision follows the previous one');
     if (bytes.add(this.#changedBytes) > MAX_BYTES && this.#changedBytes > 0) {
       throw refusal('store-full', `the store has its limit of ${MAX_BYTES} bytes; delete keys`);
     }
