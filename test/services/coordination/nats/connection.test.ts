@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { TimeoutError } from '../../../../src/base/core/errors.ts';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { NatsLink } from '../../../../src/services/coordination/nats/connection.ts';
 import { dial } from '../../../../src/services/coordination/nats/dial.ts';
@@ -139,6 +140,7 @@ describe('the NATS driver', () => {
       callTimeoutMs: 70,
       tls: { ca: 'ours' },
       report: () => {},
+      reporter: new Reporter({}),
     });
     return connect.mock.calls[0]![0];
   }

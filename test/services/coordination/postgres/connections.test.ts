@@ -1,5 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.ts';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.ts';
 import { postgresError, isCollision, needsSchemaSetup } from '../../../../src/io/sql/postgres-errors.ts';
@@ -28,7 +29,14 @@ function open(changes?: Partial<PoolOptions>) {
     pools.push(driverPool(...args));
     return pools.at(-1);
   };
-  const settings = { clock: new VirtualClock(), callTimeoutMs: 6000, tls: null, report: vi.fn(), hint: vi.fn() };
+  const settings = {
+    clock: new VirtualClock(),
+    callTimeoutMs: 6000,
+    tls: null,
+    report: vi.fn(),
+    reporter: new Reporter({}),
+    hint: vi.fn(),
+  };
   const pool = createPool(driver as never, {
     ...settings,
     url: 'postgres://me@a,b,c/db',

@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { parseRedisAddress } from '../../../../src/io/redis/address.ts';
 import type { RedisClient } from '../../../../src/io/redis/connection.ts';
 import { RedisEngine } from '../../../../src/services/coordination/redis/engine.ts';
@@ -68,6 +69,7 @@ function open(url = 'redis://a:1', ...replies: Reply[]) {
     callTimeoutMs: 1000,
     tls: null,
     report: () => {},
+    reporter: new Reporter({}),
     keyPrefix: 'shop:',
     pollMs: 1000,
   });

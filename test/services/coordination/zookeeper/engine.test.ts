@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.ts';
@@ -157,7 +158,14 @@ describe('an empty folder', () => {
 describe('ZooKeeperEngine', () => {
   function openEngine() {
     const clock = new VirtualClock();
-    const settings = { callTimeoutMs: 1000, tls: null, user: null, servers: 'mock', report() {} };
+    const settings = {
+      callTimeoutMs: 1000,
+      tls: null,
+      user: null,
+      servers: 'mock',
+      reporter: new Reporter({}),
+      report() {},
+    };
     const engine = new ZooKeeperEngine({
       ...settings,
       clock,
