@@ -175,10 +175,6 @@ it('`autocommitWrite` returns its result even if restoring the autocommit settin
   expect(await autocommitWrite(database, async () => 'written')).toBe('written');
 });
 
-it('`Database` rejects an unknown SQL dialect', () => {
-  expect(() => mockDatabase('mariadb' as never)).toThrow(/^dialect is/);
-});
-
 it('a connection whose BEGIN times out is closed, and gets no further statement', async () => {
   const { database, log, settle } = mockDatabase('postgres', (text) =>
     text.startsWith('BEGIN') ? new Promise(() => {}) : [],

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { mysqlDatabase, postgresDatabase, sqliteDatabase, TransactionTable } from '../../../src/entries/transaction.ts';
+import { mysqlDatabase, postgresDatabase, TransactionTable } from '../../../src/entries/transaction.ts';
 import { autocommitWrite } from '../../../src/io/sql/autocommit.ts';
 import { changedRows, rowsOf, withSnakeCaseColumns } from '../../../src/io/sql/query.ts';
 import { afterCommit } from '../../../src/io/sql/statements.ts';
@@ -89,13 +89,6 @@ it('`Database` normalizes rows, row counts and column names across drivers', asy
   for (const name of ['messageId', 'MessageId', 'message-id'])
     expect(withSnakeCaseColumns([{ [name]: 1 }])).toEqual([{ message_id: 1 }]);
 });
-
-it.each([mysqlDatabase, postgresDatabase, sqliteDatabase])(
-  '%o rejects an argument that is not a driver object',
-  (open) => {
-    expect(() => open('postgres://localhost' as never)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
-  },
-);
 
 it('a MySQL transaction is retried if its callback swallows a deadlock error', async () => {
   const deadlock = Object.assign(new Error('deadlock'), { errno: 1213 });

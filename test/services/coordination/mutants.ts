@@ -79,7 +79,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'mistakes a conflict with its own first attempt for a conflict with another process',
     suite: mutex,
     file: 'services/coordination/recipes/queue-ticket.ts',
-    find: "if (!mayBeInFlight || !isQuorateError(error, 'conflict')) {",
+    find: "if (!mayExist || !isQuorateError(error, 'conflict')) {",
     replace: 'if (error !== null) {',
   },
   {
@@ -305,7 +305,7 @@ export const coordinationMutants: readonly Mutant[] = [
     suite: 'test/services/coordination/recipes/node-numbers.test.ts',
     file: 'services/coordination/recipes/node-numbers.ts',
     find: 'return entry?.text === value ? entry.revision : null;',
-    replace: 'return entry?.text.includes(session.id) ? entry.revision : null;',
+    replace: 'return entry?.text.includes(session.inStore.id) ? entry.revision : null;',
   },
   {
     name: 'an instance update made during a write is marked as written',
@@ -578,7 +578,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'a waiter with its own abort signal keeps waiting after its session is lost',
     suite: 'test/services/coordination/recipes/queue.test.ts',
     file: 'services/coordination/recipes/shared-session.ts',
-    find: 'withAnySignal([callerSignal, session.signal],',
-    replace: 'withAnySignal([callerSignal ?? session.signal],',
+    find: 'withAnySignal([callerSignal, this.signal],',
+    replace: 'withAnySignal([callerSignal ?? this.signal],',
   },
 ];

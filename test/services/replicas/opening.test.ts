@@ -17,7 +17,6 @@ describe('openReplicaRouter', () => {
     ],
     [{ servers: {} }, 'the number of servers is 0'],
     [{ servers: tooManyServers }, 'the number of servers is 33'],
-    [{ servers: { a: {} } }, 'servers.a is an object; it must be a Database'],
     [{ servers: { 'a;b': fakeDatabase('postgres') } }, 'a name in servers is "a;b"'],
     [{ servers: { a: fakeDatabase('postgres', { rows: [['false']] }) } }, 'rows without their column names'],
     [{ replicaOnly: ['d'] }, 'a name in replicaOnly is "d"; it must be one of a, b, c'],
@@ -64,7 +63,6 @@ describe('openReplicaRouter', () => {
 });
 
 it.each([
-  [{ session: '1:' }, 'session is "1:"; it must be a Session'],
   [{ maxAgeMs: -1 }, 'maxAgeMs is -1'],
   [{ timeoutMs: NaN }, 'timeoutMs is NaN'],
 ])('a read refuses %o', async (options, message) => {

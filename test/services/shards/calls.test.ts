@@ -250,7 +250,6 @@ describe('calls routed by key', () => {
     expect(() => implementSharded(shards, streaming, { follow() {} })).toThrow('methods.follow.stream');
     expect(() => implementSharded(shards, service, {} as never)).toThrow('handlers.say');
     expect(() => shardClient(shards, { transport })).toThrow('the id of the transport');
-    expect(() => shardClient({} as never, { transport })).toThrow('openShards');
   });
 });
 

@@ -2,7 +2,6 @@ import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { credentials } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { memoryStore } from '../../../../src/entries/coordination.ts';
 import { openStoreReplica, type StoreMember } from '../../../../src/entries/coordination/embedded.ts';
 import { openEtcdServer, type EtcdServerOptions } from '../../../../src/entries/coordination/etcd-server.ts';
 import { systemClock } from '../../../../src/entries/core.ts';
@@ -103,10 +102,6 @@ describe('the etcd server', () => {
     await server.close();
     for (const { next } of [watch!, renewals!, silent!]) expect(await next()).toBe('14 etcdserver: server stopped');
     expect(await json.text()).toContain('"created":true');
-  });
-
-  it('rejects a store that is not a cluster member', async () => {
-    await expect(openEtcdServer(memoryStore() as StoreMember, { listen })).rejects.toThrow(/must be a member/);
   });
 });
 

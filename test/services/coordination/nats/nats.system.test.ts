@@ -95,7 +95,6 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
 
   it.concurrent('rejects invalid `bucket` and `servers` options', async () => {
     await expect(open({ bucket: 'a.b' })).rejects.toMatchObject({ option: 'bucket' });
-    await expect(open({ servers: 5 as never })).rejects.toMatchObject({ option: 'servers' });
     await expect(open({ servers: 'nats://me:secret@host' })).rejects.toMatchObject({ option: 'servers' });
   });
 

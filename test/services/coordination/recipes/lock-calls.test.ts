@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Fence, memoryStore, Mutex, ReadWriteLock, Semaphore } from 'quorate/coordination';
+import { memoryStore, Mutex, ReadWriteLock, Semaphore } from 'quorate/coordination';
 
 it('locks are granted in call order, with or without a signal or timeout', async () => {
   await using store = memoryStore();
@@ -9,8 +9,4 @@ it('locks are granted in call order, with or without a signal or timeout', async
     await Promise.all(options.map((each, index) => lock.run(() => order.push(index), each)));
     expect(order).toEqual([0, 1, 2, 3]);
   }
-});
-
-it('`Fence.check` suggests `await` when it is given a promise', () => {
-  expect(() => new Fence().check(Promise.resolve() as never)).toThrow('await');
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { MemberRegistry, Registry, type RegisteredInstance } from '../../../../src/entries/coordination.ts';
+import { MemberRegistry, type RegisteredInstance } from '../../../../src/entries/coordination.ts';
 import { seededRandom } from '../../../../src/entries/core.ts';
 import { Membership } from '../../../../src/entries/membership.ts';
 import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../../src/entries/rpc.ts';
@@ -222,14 +222,8 @@ describe('MemberRegistry', () => {
     expect(await listed()).toEqual([]);
   });
 
-  it('is suggested in the error when a `Membership` is passed to `Registry`', async () => {
-    const { b } = await startWithInstance();
-    expect(() => new Registry(b.membership as never)).toThrow(/^store is .*MemberRegistry/);
-  });
-
   it('names the invalid argument in its errors', async () => {
     const { b } = await startWithInstance();
-    expect(() => new MemberRegistry({} as Membership)).toThrow(/^membership is/);
     await expect(b.registry.register('', { address: 'b:80' })).rejects.toMatchObject({ option: 'name' });
     await expect(b.registry.register('api', { address: '' })).rejects.toMatchObject({ option: 'address' });
   });

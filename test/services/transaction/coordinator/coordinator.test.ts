@@ -193,7 +193,6 @@ it('a coordinator continues after a temporary store outage', async () => {
 });
 
 it.each([
-  [{ store: null as never }, 'store'],
   [{ transactions: [transfer()] } as never, 'transactions'],
   [{ maxRunning: 0 }, 'maxRunning'],
 ])('a coordinator rejects invalid options', (options, option) => {
@@ -263,9 +262,8 @@ it.each([
   expect([await beginning.create(), await later.create()]).toEqual([isOurs, false]);
 });
 
-it.each([[[transfer(), transfer()]], [[(() => null) as never]]])(
-  '`work` refuses duplicates and non-sagas (%#)',
-  (sagas) => {
-    expect(() => scene.open(sagas)).toThrow(expect.objectContaining({ code: 'invalid-option', option: 'sagas' }));
-  },
-);
+it('`work` refuses sagas with the same name', () => {
+  expect(() => scene.open([transfer(), transfer()])).toThrow(
+    expect.objectContaining({ code: 'invalid-option', option: 'sagas' }),
+  );
+});

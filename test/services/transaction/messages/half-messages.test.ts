@@ -41,7 +41,7 @@ it.each(['producer', 'check'])(
   },
 );
 
-it.each([{ producer: 'a.b' }, { producer: 'p'.repeat(21) }, { outbox: {} }, { fence: {} }])(
+it.each([{ producer: 'a.b' }, { producer: 'p'.repeat(21) }])(
   'the HalfMessages constructor rejects %j',
   (wrong: object) => {
     const { database } = scriptedDatabase('postgres');

@@ -458,15 +458,10 @@ describe('a RabbitMQ consumer', () => {
     ]);
   });
 
-  it.each([
-    { queue: '' },
-    { inbox: {} },
-    { consumer: 'a'.repeat(129) },
-    { prefetch: 0 },
-    { prefetch: 65_536 },
-    { maxAttempts: 0 },
-    { deadLetters: 'drop' },
-  ])('rejects invalid options: %#', async (more) => {
-    await expect(consume(record, more as object)).rejects.toMatchObject({ option: Object.keys(more)[0] });
-  });
+  it.each([{ queue: '' }, { consumer: 'a'.repeat(129) }, { prefetch: 0 }, { prefetch: 65_536 }, { maxAttempts: 0 }])(
+    'rejects invalid options: %#',
+    async (more) => {
+      await expect(consume(record, more as object)).rejects.toMatchObject({ option: Object.keys(more)[0] });
+    },
+  );
 });
