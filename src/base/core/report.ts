@@ -143,14 +143,24 @@ export function resetWarnings(): void {
  * @typeParam Details - the arguments that `onError` gets after the error
  */
 export class Reporter<Details extends readonly unknown[] = []> implements Warner {
-  readonly #options: ReporterOptions<Details>;
+  readonly options: ReporterOptions<Details>;
   readonly #log: Log | undefined;
   #isFirst: ((kind: string, now: number) => boolean) | undefined;
 
   /** @throws InvalidOptionError for an invalid `log` */
   constructor(options: ReporterOptions<Details>) {
-    this.#options = options;
+    this.options = options;
     this.#log = resolveLogOption(options);
+  }
+
+  /**
+   * The reporter of a component with options of its own, such as a worker, with this one's `onError` and `log` as
+   * defaults. A component with its own `log` does not inherit `onError`.
+   */
+  inherit<Own extends readonly unknown[] = []>(this: Reporter, options: ReporterOptions<Own>): Reporter<Own> {
+    const { clock, log, onError } = this.options;
+    if (options.log !== undefined) return new Reporter({ clock, log: options.log, onError: options.onError });
+    return new Reporter<Own>({ clock, log, onError: options.onError ?? onError });
   }
 
   warn(code: WarningCode, message: string): void {
@@ -172,7 +182,7 @@ export class Reporter<Details extends readonly unknown[] = []> implements Warner
    *   `isDead: true` marks work that failed permanently. Such failures are counted even while warnings are throttled.
    */
   failures(event: string, fieldsOf?: FieldsOf<Details>): Report<Details> {
-    return reporter(this.#options, event, fieldsOf);
+    return reporter(this.options, event, fieldsOf);
   }
 }
 

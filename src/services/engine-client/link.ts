@@ -5,16 +5,9 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
 import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
-import { checkNumber, pickOptions } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import {
-  resolveOnError,
-  reporter,
-  createWarnOnce,
-  type Report,
-  type ReportOptions,
-  type WarnOnce,
-} from '../../base/core/report.ts';
+import { reporter, type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { systemRandomId, systemRandom, systemClock } from '../../base/core/system.ts';
 import {
   checkSignal,
@@ -84,9 +77,8 @@ export class Link<Engine extends LinkedEngine> {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly random: () => number;
-  readonly reporting: ReportOptions;
   /** @internal */
-  readonly warnOnce: WarnOnce;
+  readonly reporter: Reporter;
   readonly timeoutMs: number;
   readonly pollMs: number;
   /**
@@ -118,8 +110,7 @@ export class Link<Engine extends LinkedEngine> {
     this.#outage = outageOf(engine);
     this.clock = options.clock ?? systemClock;
     this.random = random ?? systemRandom;
-    this.reporting = pickOptions(options, 'onError log');
-    this.warnOnce = createWarnOnce(options);
+    this.reporter = new Reporter({ onError: options.onError, log: options.log, clock: this.clock });
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, max: Infinity, integer: false });
     this.pollMs = checkNumber('pollMs', pollMs, { min: 1, integer: false });
     this.#backgroundTimeout = new AdaptiveTimeout(this.clock, ATTEMPT_MS, Math.min(timeoutMs, MAX_ATTEMPT_MS));
@@ -133,30 +124,20 @@ export class Link<Engine extends LinkedEngine> {
   }
 
   /**
-   * Returns the reporting options of a component, such as a worker, with the link's `onError` and `log` as defaults. A
-   * component with its own `log` does not inherit `onError`.
-   *
-   * @internal
-   */
-  reportingOf(options: ReportOptions): ReportOptions & { readonly clock: Clock } {
-    const inherited = options.log === undefined ? this.reporting : options;
-    return { clock: this.clock, log: inherited.log, onError: resolveOnError(options) ?? inherited.onError };
-  }
-
-  /**
-   * Creates the error reporter for the background calls of a component, such as a worker. An outage fails the calls of
+   * Creates the function that reports failed background calls of a component, such as a worker. An outage fails the calls of
    * all components, so it is written to each log only once a minute. `onError` gets every failure.
    *
    * @internal
    */
-  reporter({ onError, log }: ReportOptions, event: string): Report {
+  engineFailures(event: string, reporter = this.reporter): Report {
     const { clock, engine } = this;
-    const report = reporter({ onError, log, clock }, event);
+    const { onError, log } = reporter.options;
+    const report = reporter.failures(event);
     if (onError) return report;
     const key = Object(log ?? this) as object;
     const reportOutage =
       this.#outageReports.get(key) ??
-      throttleReports(clock, reporter({ log, clock }, `${this.#ownerName} cannot reach ${engine.name}; retrying`), 0);
+      throttleReports(clock, reporter.failures(`${this.#ownerName} cannot reach ${engine.name}; retrying`), 0);
     this.#outageReports.set(key, reportOutage);
     return (error) => (OUTAGE_CODES.some((code) => isQuorateError(error, code)) ? reportOutage : report)(error);
   }

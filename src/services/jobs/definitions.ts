@@ -1,5 +1,5 @@
 import { evictOldest } from '../../base/collections/evict.ts';
-import { warn, type LogOptions } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import type { QueueOptions, QueueRules } from './rules.ts';
 
 /** The options of a queue that only its workers apply. */
@@ -24,7 +24,6 @@ interface QueueUsage {
   definition?: QueueRules;
   /** The options of the queue's most recently started worker. */
   worker?: QueueRules;
-  hasWarned?: boolean;
 }
 
 /**
@@ -32,11 +31,11 @@ interface QueueUsage {
  * name. One with such options uses only its own, which hot reloading needs, so a disagreement causes one warning.
  */
 export class QueueDefinitions {
-  readonly #reporting: LogOptions;
+  readonly #warner: Warner;
   readonly #queues = new Map<string, QueueUsage>();
 
-  constructor(reporting: LogOptions) {
-    this.#reporting = reporting;
+  constructor(warner: Warner) {
+    this.#warner = warner;
   }
 
   /** Records a call of `Jobs.queue`, and returns a function that gives the current rules of its `Queue`. */
@@ -79,14 +78,14 @@ export class QueueDefinitions {
   }
 
   #compare(usage: QueueUsage): void {
-    const { lastValues, worker, hasWarned } = usage;
-    if (worker === undefined || hasWarned === true) return;
+    const { lastValues, worker } = usage;
+    if (worker === undefined) return;
     const conflicts = [...lastValues]
       .filter(([name, value]) => stringify(worker[name]) !== value)
       .map(([name, value]) => `${name} ${stringify(worker[name])} instead of ${value}`);
     if (conflicts.length === 0) return;
-    usage.hasWarned = true;
     const problem = `the queue ${worker.name} is defined twice, and its worker uses ${conflicts.join(', ')}`;
-    warn(this.#reporting, 'invalid-option', `${problem}; call jobs.queue once, and share its result`);
+    const message = `${problem}; call jobs.queue once, and share its result`;
+    this.#warner.warnOnce('invalid-option', `defined twice: ${worker.name}`, () => message);
   }
 }

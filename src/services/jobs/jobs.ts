@@ -1,6 +1,5 @@
 import { INTERNALS } from '../../base/core/copies.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
-import { redirectWarnings } from '../../base/core/report.ts';
 import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.ts';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
 import { Adder } from './adder.ts';
@@ -28,7 +27,7 @@ export class Jobs implements AsyncDisposable {
     this.engine = engine;
     this.#link = new JobsLink('Jobs', engine, options);
     this.#adder = new Adder(this.#link);
-    this.#definitions = new QueueDefinitions(this.#link.reporting);
+    this.#definitions = new QueueDefinitions(this.#link.reporter);
   }
 
   /** @internal */
@@ -52,13 +51,13 @@ export class Jobs implements AsyncDisposable {
   /** Returns a queue whose inputs are not validated at run time. */
   queue<Input = unknown, Result = unknown>(name: string, options?: QueueOptions): Queue<Input, Result>;
   queue(name: string, options: QueueOptions = {}): Queue {
-    const rules = redirectWarnings(this.#link.warnOnce, () => resolveQueueRules(name, options));
+    const rules = resolveQueueRules(name, options, this.#link.reporter);
     return new Queue(this.#link, this.#adder, this.#definitions.define(rules, options), this.#definitions);
   }
 
   /** The names of the queues that the engine knows, up to 1,000. */
   async queues(options?: CallOptions): Promise<readonly string[]> {
-    checkCallOptions('queues', options, 'signal', this.#link.reporting);
+    checkCallOptions('queues', options, 'signal', this.#link.reporter);
     return this.#link.call(options?.signal, (signal) => this.engine.queues({ signal }));
   }
 

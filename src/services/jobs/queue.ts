@@ -1,6 +1,6 @@
 import type { UnlessMethods } from '../../base/codec/stored-json.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { checkHandler } from '../../base/core/callback-results.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
@@ -134,7 +134,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * `queue-full`; InvalidOptionError; OverloadedError if too many jobs in this process are waiting to be sent
    */
   async add(input: Input, options: WithIsoTime<JobOptions> & SendOptions = {}): Promise<AddedJob> {
-    checkOptionKeys('add', options, `${JOB_KEYS} signal query ifWaiting maxDelayMs`, this.#link.reporting);
+    checkOptionKeys('add', options, `${JOB_KEYS} signal query ifWaiting maxDelayMs`, this.#link.reporter);
     const drafts = [createDraft(this.#link, this.#rules, input, options)];
     this.#checkIfWaiting(drafts, options);
     // No `await`: a suspended call would keep the input in memory beside its serialized copy.
@@ -153,9 +153,9 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     options: SendOptions = {},
   ): Promise<AddedJob[]> {
     const keys = 'signal query ifWaiting maxDelayMs';
-    checkOptionKeys('addMany', options, keys, this.#link.reporting);
-    const drafts = checkList('jobs', jobs, 'objects with an input').map((job) => {
-      checkOptionKeys('addMany', job, `${JOB_KEYS} input`, this.#link.reporting);
+    checkOptionKeys('addMany', options, keys, this.#link.reporter);
+    const drafts = Array.from(jobs, (job) => {
+      checkOptionKeys('addMany', job, `${JOB_KEYS} input`, this.#link.reporter);
       return createDraft(this.#link, this.#rules, job.input, job);
     });
     this.#checkIfWaiting(drafts, options);
@@ -180,7 +180,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws QuorateError with code `not-encodable` or `too-large`; InvalidOptionError
    */
   child(input: Input, options: WithIsoTime<Omit<JobOptions, 'id'>> = {}): JobDraft {
-    checkOptionKeys('child', options, 'key priority delayMs runAt children', this.#link.reporting);
+    checkOptionKeys('child', options, 'key priority delayMs runAt children', this.#link.reporter);
     return createDraft(this.#link, this.#rules, input, options);
   }
 
@@ -209,7 +209,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * complete the job; `not-encodable` or `too-large`; InvalidOptionError; the errors of the database, unchanged
    */
   async complete(job: Pick<Job, 'id' | 'token'>, options: CompleteJobOptions<Result>): Promise<void> {
-    checkOptionKeys('complete', options, 'query result signal', this.#link.reporting);
+    checkOptionKeys('complete', options, 'query result signal', this.#link.reporter);
     return completeInTransaction(this.#link, this.name, job, options);
   }
 
@@ -220,7 +220,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * the queue does not have the job
    */
   async result(id: string, options: CallOptions & { readonly timeoutMs?: number } = {}): Promise<Result> {
-    checkOptionKeys('result', options, 'timeoutMs signal', this.#link.reporting);
+    checkOptionKeys('result', options, 'timeoutMs signal', this.#link.reporter);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? Infinity, {
       min: 0,
       max: Infinity,
@@ -242,7 +242,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * the waiting jobs of a key come in the order in which they will run.
    */
   async list(state: JobState, options: ListJobsOptions = {}): Promise<JobPage<JobInfo<Input, Result>>> {
-    checkOptionKeys('list', options, 'after limit key signal', this.#link.reporting);
+    checkOptionKeys('list', options, 'after limit key signal', this.#link.reporter);
     const { after = null, limit = 100, key, signal } = options;
     const listing = { link: this.#link, queue: this.name, state: checkState(state), signal };
     if (after !== null && typeof after !== 'string')
@@ -275,7 +275,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * costs two requests, and one or two more for each key.
    */
   async whyWaiting(jobs: Iterable<JobInfo>, options?: CallOptions): Promise<(WaitReason | null)[]> {
-    const list = checkList('jobs', jobs, 'jobs from get or list');
+    const list = [...jobs];
     for (const job of list) checkState(job.state);
     return this.#call('whyWaiting', options, (_, signal) => readWaitReasons(this.#link, this.#rules, list, signal));
   }
@@ -304,7 +304,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * all dead starts at once. If each of two parents blocks the key of the other's child, cancel and retry both.
    */
   async retry(ids: string | Iterable<string>, options?: CallOptions): Promise<number> {
-    checkCallOptions('retry', options, 'signal', this.#link.reporting);
+    checkCallOptions('retry', options, 'signal', this.#link.reporter);
     return countChanged(batchesOf(ids), options?.signal, (batch) =>
       retryJobs(this.#link, this.name, batch, options?.signal),
     );
@@ -334,7 +334,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * @throws QuorateError with code `not-supported` if the engine does not support it
    */
   async cancel(ids: string | Iterable<string>, options?: ChangeJobsOptions): Promise<number> {
-    checkCallOptions('cancel', options, 'query signal', this.#link.reporting);
+    checkCallOptions('cancel', options, 'query signal', this.#link.reporter);
     if (options?.query !== undefined)
       return cancelInTransaction(this.#link, this.name, batchesOf(ids), 'dead', options);
     this.#requireFeature('cancel');
@@ -360,7 +360,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * cannot wait for the handler
    */
   async remove(ids: string | Iterable<string>, options?: ChangeJobsOptions): Promise<number> {
-    checkCallOptions('remove', options, 'query signal', this.#link.reporting);
+    checkCallOptions('remove', options, 'query signal', this.#link.reporter);
     if (options?.query !== undefined)
       return cancelInTransaction(this.#link, this.name, batchesOf(ids), 'removed', options);
     return countChanged(batchesOf(ids).reverse(), options?.signal, (batch) =>
@@ -374,7 +374,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
    * processes, the call waits up to a second for any that return.
    */
   async clear(state: JobState = 'waiting', options?: CallOptions): Promise<number> {
-    checkCallOptions('clear', options, 'signal', this.#link.reporting);
+    checkCallOptions('clear', options, 'signal', this.#link.reporter);
     return clearJobs({ link: this.#link, queue: this.name, signal: options?.signal }, checkState(state));
   }
 
@@ -400,7 +400,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
 
   /** Removes a schedule for all replicas, and returns whether it existed. Its jobs stay. */
   async unschedule(name: string, options?: CallOptions): Promise<boolean> {
-    checkCallOptions('unschedule', options, 'signal', this.#link.reporting);
+    checkCallOptions('unschedule', options, 'signal', this.#link.reporter);
     return new QueueSchedules(this.#link, this.#rules).remove(name, options?.signal);
   }
 
@@ -412,7 +412,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
   async schedules(
     options?: CallOptions & { readonly after?: string | null; readonly limit?: number },
   ): Promise<ScheduleInfo<Input>[]> {
-    checkCallOptions('schedules', options, 'after limit signal', this.#link.reporting);
+    checkCallOptions('schedules', options, 'after limit signal', this.#link.reporter);
     return new QueueSchedules(this.#link, this.#rules).list(options ?? {});
   }
 
@@ -445,7 +445,7 @@ export class Queue<Input = unknown, Result = unknown, Parsed = Input> {
     options: CallOptions | undefined,
     request: (engine: JobEngine, signal: AbortSignal) => Promise<Value>,
   ): Promise<Value> {
-    checkCallOptions(method, options, 'signal', this.#link.reporting);
+    checkCallOptions(method, options, 'signal', this.#link.reporter);
     return this.#link.call(options?.signal, (signal) => request(this.#link.engine, signal));
   }
 

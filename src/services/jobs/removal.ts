@@ -4,7 +4,6 @@
  */
 import { isQuorateError } from '../../base/core/errors.ts';
 import { afterEffects } from '../../base/core/outcome.ts';
-import { warn } from '../../base/core/report.ts';
 import { createAsyncStorage } from '../../base/core/system.ts';
 import { GRACE_MS } from '../../base/waiting/runner.ts';
 import type { StoredJob } from './engine.ts';
@@ -68,7 +67,7 @@ export async function retryJobs(
       .catch((error: unknown) => {
         if (!isQuorateError(error, 'timeout')) throw error;
         const problem = `the cancelled job ${id} of the queue ${queue} was not retried, since its handler is still running`;
-        warn(link.reporting, 'timeout', `${problem}; retry it when it has stopped`);
+        link.reporter.warn('timeout', `${problem}; retry it when it has stopped`);
       });
   };
   const states = await link.call(callerSignal, (signal) => engine.states(queue, ids, { signal }));
@@ -102,5 +101,5 @@ async function awaitRemoval(
   await link.call(callerSignal, (signal) => link.engine.remove(queue, [id], { signal }));
   if (isRemovingItself || job.state !== 'running') return;
   const problem = `the job ${id} of the queue ${queue} was removed, but its handler did not stop within ${STOP_TIMEOUT_MS} ms`;
-  warn(link.reporting, 'timeout', `${problem}, so the next job of its key may run beside it; obey job.signal`);
+  link.reporter.warn('timeout', `${problem}, so the next job of its key may run beside it; obey job.signal`);
 }

@@ -1,4 +1,5 @@
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { checkSchema, type StandardSchema } from '../../base/core/standard-schema.ts';
 import { checkMaxStuck } from '../../base/waiting/runner.ts';
 import type { JobLimits, JobRate } from './engine.ts';
@@ -89,11 +90,11 @@ export const MAX_MS = 36_500 * DAY_MS;
 export const MAX_COUNT = 2 ** 31 - 1;
 
 /** Validates a queue's options and fills in the defaults. @throws InvalidOptionError */
-export function resolveQueueRules(name: string, options: QueueOptions): QueueRules {
+export function resolveQueueRules(name: string, options: QueueOptions, warner?: Warner): QueueRules {
   const keys = 'input maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs limits maxJobs keep';
-  checkOptionKeys('queue', options, keys);
+  checkOptionKeys('queue', options, keys, warner);
   const { input, maxAttempts = 25, backoffMs = 1000, timeoutMs = 3_600_000, maxJobs = 1_000_000, keep = {} } = options;
-  checkOptionKeys('keep', keep, 'done dead');
+  checkOptionKeys('keep', keep, 'done dead', warner);
   return {
     name: checkName('the name of the queue', name),
     input: input === undefined ? undefined : checkSchema('input', input),
@@ -103,11 +104,11 @@ export function resolveQueueRules(name: string, options: QueueOptions): QueueRul
     maxBackoffMs: checkDuration('maxBackoffMs', options.maxBackoffMs ?? Math.max(600_000, backoffMs), 0),
     timeoutMs: checkDuration('timeoutMs', timeoutMs, 1),
     maxStuckMs: checkMaxStuck(options.maxStuckMs, timeoutMs),
-    limits: resolveLimits(options.limits ?? {}),
+    limits: resolveLimits(options.limits ?? {}, warner),
     maxJobs: checkCount('maxJobs', maxJobs, 1),
     keep: {
-      done: resolveRetention('keep.done', keep.done, DAY_MS),
-      dead: resolveRetention('keep.dead', keep.dead, 30 * DAY_MS),
+      done: resolveRetention('keep.done', keep.done, DAY_MS, warner),
+      dead: resolveRetention('keep.dead', keep.dead, 30 * DAY_MS, warner),
     },
     keepsDone: (keep.done?.maxAgeMs ?? keep.done?.maxCount) !== undefined,
     keepsDead: (keep.dead?.maxAgeMs ?? keep.dead?.maxCount) !== undefined,
@@ -123,8 +124,13 @@ export function checkDuration(name: string, value: number, min: number): number 
   return Math.min(Math.ceil(checkNumber(name, value, { min, max: Infinity, integer: false })), MAX_MS);
 }
 
-function resolveRetention(name: string, options: Retention = {}, defaultAgeMs: number): Required<Retention> {
-  checkOptionKeys(name, options, 'maxAgeMs maxCount');
+function resolveRetention(
+  name: string,
+  options: Retention = {},
+  defaultAgeMs: number,
+  warner?: Warner,
+): Required<Retention> {
+  checkOptionKeys(name, options, 'maxAgeMs maxCount', warner);
   const { maxAgeMs = defaultAgeMs, maxCount = Infinity } = options;
   return {
     maxAgeMs: checkDuration(`${name}.maxAgeMs`, maxAgeMs, 0),
@@ -132,19 +138,19 @@ function resolveRetention(name: string, options: Retention = {}, defaultAgeMs: n
   };
 }
 
-function resolveLimits(options: JobLimits): JobLimits {
-  checkOptionKeys('limits', options, 'concurrency rate keyConcurrency keyRate');
+function resolveLimits(options: JobLimits, warner?: Warner): JobLimits {
+  checkOptionKeys('limits', options, 'concurrency rate keyConcurrency keyRate', warner);
   const { concurrency, rate, keyConcurrency, keyRate } = options;
   return {
     ...(concurrency !== undefined && { concurrency: checkCount('limits.concurrency', concurrency, 1) }),
-    ...(rate !== undefined && { rate: resolveRate('limits.rate', rate) }),
+    ...(rate !== undefined && { rate: resolveRate('limits.rate', rate, warner) }),
     ...(keyConcurrency !== undefined && { keyConcurrency: checkCount('limits.keyConcurrency', keyConcurrency, 1) }),
-    ...(keyRate !== undefined && { keyRate: resolveRate('limits.keyRate', keyRate) }),
+    ...(keyRate !== undefined && { keyRate: resolveRate('limits.keyRate', keyRate, warner) }),
   };
 }
 
-function resolveRate(name: string, options: JobRate): JobRate {
-  checkOptionKeys(name, options, 'limit windowMs');
+function resolveRate(name: string, options: JobRate, warner?: Warner): JobRate {
+  checkOptionKeys(name, options, 'limit windowMs', warner);
   const limit = checkNumber(`${name}.limit`, options.limit, { min: 1, max: 1_000_000 });
   return { limit, windowMs: checkNumber(`${name}.windowMs`, options.windowMs, { min: 1, max: 366 * DAY_MS }) };
 }

@@ -1,6 +1,6 @@
 /** Deletes finished jobs that exceed a queue's retention limits (its `keep` option). */
 import { QuorateError } from '../../base/core/errors.ts';
-import type { Report, ReportOptions } from '../../base/core/report.ts';
+import { type Report, Reporter } from '../../base/core/report.ts';
 import { sleepInBackground, WakeablePause } from '../../base/waiting/index.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
 import { MAX_BATCH } from './engine.ts';
@@ -87,10 +87,10 @@ export class Sweeper {
   #countChecks = createCountChecks();
   #nextDeadSweepAt = -Infinity;
 
-  constructor(link: JobsLink, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
+  constructor(link: JobsLink, rules: QueueRules, reporter: Reporter, signal: AbortSignal) {
     this.#link = link;
     this.#rules = rules;
-    this.#report = link.reporter(reporting, `the cleanup of the queue ${rules.name} needs attention`);
+    this.#report = link.engineFailures(`the cleanup of the queue ${rules.name} needs attention`, reporter);
     this.#signal = signal;
     this.#idle = new WakeablePause(link.clock);
     void this.#sweepForever();

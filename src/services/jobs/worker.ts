@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { Histogram } from '../../base/core/histogram.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { reporter, type Report, Reporter } from '../../base/core/report.ts';
 import {
   expectWork,
   holdProcess,
@@ -64,7 +64,7 @@ export class Worker implements AsyncDisposable {
   readonly #drainMs: number;
   readonly #reportEngine: Report;
   readonly #reportJob: Report<[FailedJob]>;
-  readonly #reporting: ReportOptions;
+  readonly #reporter: Reporter;
   readonly #runner: Runner;
   readonly #lifetime = new Lifetime('the worker');
   #wakeUp: WakeablePause;
@@ -95,14 +95,14 @@ export class Worker implements AsyncDisposable {
   /** @internal */
   constructor(link: JobsLink, rules: QueueRules, handler: (job: Job) => unknown, options: WorkerOptions) {
     const keys = 'concurrency prefetch ttlMs drainMs onError log';
-    checkOptionKeys('work', options, keys, link.reporting);
+    checkOptionKeys('work', options, keys, link.reporter);
     const { concurrency = 1, prefetch = 0, ttlMs = 15_000, drainMs = 8000 } = options;
     const { clock, engine } = link;
     const { name: queue } = rules;
-    const reporting = link.reportingOf(options);
+    const reporter = link.reporter.inherit<[job?: FailedJob]>(options);
     this.#link = link;
     this.#rules = rules;
-    this.#reporting = reporting;
+    this.#reporter = reporter;
     this.#handler = handler;
     this.#concurrency = checkNumber('concurrency', concurrency, { min: 1, max: 10_000 });
     this.#capacity = concurrency + effectivePrefetch(rules.limits, prefetch);
@@ -111,15 +111,18 @@ export class Worker implements AsyncDisposable {
       this.#prefetchBuffer = new PrefetchBuffer(clock, concurrency, requestClaim && { requestClaim });
     this.#ttlMs = checkNumber('ttlMs', ttlMs, { min: 100, max: 86_400_000 });
     this.#drainMs = checkNumber('drainMs', drainMs, { min: 0, max: Infinity, integer: false });
-    this.#reportEngine = link.reporter(reporting, `a worker of the queue ${queue} has trouble with ${engine.name}`);
-    this.#reportJob = reporter<[FailedJob]>(reporting, 'a job failed', (job) => ({ ...job }));
+    this.#reportEngine = link.engineFailures(
+      `a worker of the queue ${queue} has trouble with ${engine.name}`,
+      reporter,
+    );
+    this.#reportJob = reporter.failures('a job failed', (job) => ({ ...job }));
     const { timeoutMs } = rules;
     this.#runner = new Runner({
       name: `the handler of the queue ${queue}`,
       clock,
       timeoutMs,
       createTimeoutError: (what) => timeoutError(what, timeoutMs),
-      report: reporter(reporting, `a handler of the queue ${queue} is stuck`),
+      report: reporter.failures(`a handler of the queue ${queue} is stuck`),
     });
     observeLease(clock, this.#ttlMs, () => this.#isClaiming || this.#runs.size > 0);
     this.#wakeUp = new WakeablePause(clock);
@@ -181,8 +184,8 @@ export class Worker implements AsyncDisposable {
     this.#leases = new Leases({ link, queue, ttlMs: this.#ttlMs, report, signal: this.#ended.signal });
     if (link.engine.watchControl !== undefined)
       releases.push(link.engine.watchControl(queue, 'cancelled', () => void this.#leases.findCancelled()));
-    this.#sweeper = new Sweeper(link, rules, this.#reporting, signal);
-    new ScheduleDispatcher(link, rules, this.#reporting, signal).start();
+    this.#sweeper = new Sweeper(link, rules, this.#reporter, signal);
+    new ScheduleDispatcher(link, rules, this.#reporter, signal).start();
     this.#workLoop = this.#work(signal).then(() => releases.forEach((release) => release()));
   }
 

@@ -3,7 +3,7 @@
  * layout, and resolves starting points to offsets.
  */
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { reporter, type Report } from '../../base/core/report.ts';
+import type { Report } from '../../base/core/report.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
 import { HASH, shardOf } from '../shards/layout.ts';
 import type { Bounds, RecordPage, StreamInfo, StreamLayout, StreamRetention } from './engine.ts';
@@ -55,10 +55,7 @@ export class Log {
     this.link = link;
     this.name = name;
     this.#settings = requested;
-    this.#reportTrimmed = reporter(
-      { ...link.reporting, clock: link.clock },
-      `a reader of the stream ${name} misses records`,
-    );
+    this.#reportTrimmed = link.reporter.failures(`a reader of the stream ${name} misses records`);
   }
 
   /**

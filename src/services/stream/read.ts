@@ -1,5 +1,5 @@
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import type { LogOptions } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
 import { Cursor, type PartitionPage } from './cursor.ts';
@@ -30,8 +30,8 @@ export interface ReadOptions extends CallOptions {
 }
 
 /** Validates the options of `read` and `readBatches`. @throws InvalidOptionError */
-export function checkReadOptions(call: string, options: ReadOptions, logging?: LogOptions): ReadOptions {
-  const { from, follow } = checkOptionKeys(call, options, 'from partition follow signal', logging);
+export function checkReadOptions(call: string, options: ReadOptions, warner?: Warner): ReadOptions {
+  const { from } = checkOptionKeys(call, options, 'from partition follow signal', warner);
   if (from !== undefined) checkFrom('from', from);
   return options;
 }
@@ -76,7 +76,7 @@ async function* followPages(
   from: Offsets,
   signal: AbortSignal,
 ): AsyncGenerator<PartitionPage> {
-  const report = log.link.reporter(log.link.reporting, `a reader of the stream ${log.name} has trouble; retrying`);
+  const report = log.link.engineFailures(`a reader of the stream ${log.name} has trouble; retrying`);
   const cursor = new Cursor(log, opened, from, report);
   try {
     for (;;) yield await cursor.next(signal);
@@ -188,7 +188,7 @@ async function* decodeBatch(
   try {
     for (const storedRecord of stored) {
       const record = toRecord(storedRecord, partition, prefix, format);
-      checkRounding(record, log.name, log.link.warnOnce);
+      checkRounding(record, log.name, log.link.reporter);
       records.push(schema === undefined ? record : await parseRecord(schema, record));
     }
   } catch (error) {

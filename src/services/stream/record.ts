@@ -2,7 +2,7 @@ import { parseStored, validateStored } from '../../base/codec/stored-json.ts';
 import { isBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.ts';
 import { checkOptionKeys, checkRecord } from '../../base/core/options.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.ts';
 import { JSON_TOKENS } from '../../traffic/rpc/json.ts';
 import { checkLabel, encode } from '../engine-client/strings.ts';
@@ -125,9 +125,9 @@ const ROUNDING_WARNING =
   "a record has a number that is too long for JavaScript, so its data is rounded; parse record.json yourself, or open the stream with format: 'bytes'";
 
 /** Warns once for each stream whose records lose digits when they are parsed. */
-export function checkRounding({ json }: StreamRecord, stream: string, warnOnce: WarnOnce): void {
+export function checkRounding({ json }: StreamRecord, stream: string, warner: Warner): void {
   if (json !== undefined)
-    warnOnce(`rounded ${stream}`, 'not-encodable', () => `in the stream ${stream}, ${ROUNDING_WARNING}`);
+    warner.warnOnce('not-encodable', `rounded ${stream}`, () => `in the stream ${stream}, ${ROUNDING_WARNING}`);
 }
 
 /** Whether JSON has a number with 16 or more digits before the point that JavaScript would write differently. */
@@ -142,13 +142,8 @@ function hasLongNumber(json: string): boolean {
  * Validates a user's record, and encodes it for the engine.
  * @throws InvalidOptionError; QuorateError with code `too-large` or `not-encodable`
  */
-export function toNewRecord(
-  draft: RecordDraft,
-  newId: () => string,
-  format = JSON_FORMAT,
-  warnOnce?: WarnOnce,
-): NewRecord {
-  checkOptionKeys('a record', draft, 'data key id headers', warnOnce);
+export function toNewRecord(draft: RecordDraft, newId: () => string, format = JSON_FORMAT, warner?: Warner): NewRecord {
+  checkOptionKeys('a record', draft, 'data key id headers', warner);
   if (draft.data === undefined) throw new InvalidOptionError('data', undefined, 'given, as in append({ key, data })');
   const record = format.encode(draft, draft.id === undefined ? newId() : checkLabel('id', draft.id));
   const isSmall = 4 * record.data.length < MAX_RECORD_BYTES;

@@ -160,11 +160,11 @@ export class Stream<Input = unknown, Data = Input> {
     mayBePassed: boolean,
   ): Promise<AppendResult<Position | null>> {
     const { appender, schema, format, dropsLateDuplicates } = this.#parts;
-    if (options !== undefined) checkOptionKeys('append', options, 'expected query signal', this.#log.link.reporting);
+    if (options !== undefined) checkOptionKeys('append', options, 'expected query signal', this.#log.link.reporter);
     const signal = checkSignal(options?.signal);
     const drafts = (Array.isArray(input) ? input : [input]) as readonly RecordDraft[];
     const records = drafts.map((draft) =>
-      toNewRecord(draft, () => this.#log.link.newId(), format, this.#log.link.warnOnce),
+      toNewRecord(draft, () => this.#log.link.newId(), format, this.#log.link.reporter),
     );
     if (records.length === 0) throw new InvalidOptionError('records', input, 'at least one record');
     const expected = options?.expected === undefined ? null : checkNumber('expected', options.expected, { min: 0 });
@@ -197,13 +197,13 @@ export class Stream<Input = unknown, Data = Input> {
    * the position is from another stream, or the server has lost records; `stream-deleted` if the stream was deleted
    */
   read(options: ReadOptions = {}): AsyncIterableIterator<StreamRecord<Data>> {
-    checkReadOptions('read', options, this.#log.link.reporting);
+    checkReadOptions('read', options, this.#log.link.reporter);
     return flattenBatches(stoppable(options.signal, (signal) => this.#batches(options, signal)));
   }
 
   /** Reads like {@link Stream.read}, but yields batches of up to 1,000 records from one partition. This is faster. */
   readBatches(options: ReadOptions = {}): AsyncIterableIterator<readonly StreamRecord<Data>[]> {
-    checkReadOptions('readBatches', options, this.#log.link.reporting);
+    checkReadOptions('readBatches', options, this.#log.link.reporter);
     return stoppable(options.signal, (signal) => this.#batches(options, signal));
   }
 
@@ -217,7 +217,7 @@ export class Stream<Input = unknown, Data = Input> {
       'readKey',
       options,
       'afterVersion query signal',
-      this.#log.link.reporting,
+      this.#log.link.reporter,
     );
     const query = queryOf(this.#log, options);
     const keyQuery = {
@@ -260,7 +260,7 @@ export class Stream<Input = unknown, Data = Input> {
    */
   group(name: string, options: GroupOptions = {}): Group<Input> {
     const table = createPositionTable(
-      checkOptionKeys('group', options ?? {}, 'database table', this.#log.link.reporting),
+      checkOptionKeys('group', options ?? {}, 'database table', this.#log.link.reporter),
       this.#log.link.appSchema,
     );
     return new Group(this.#parts, checkGroupName(name), table);
@@ -269,14 +269,14 @@ export class Stream<Input = unknown, Data = Input> {
   /** Lists the names of the stream's consumer groups, up to 1,000. */
   async groups(options?: CallOptions): Promise<readonly string[]> {
     const { groups } = this.#log.link.engine;
-    const callerSignal = signalOf('groups', options, this.#log.link.reporting);
+    const callerSignal = signalOf('groups', options, this.#log.link.reporter);
     if (await this.#log.isMissing(callerSignal)) return [];
     return this.#log.call(callerSignal, (info, signal) => groups.list(info, { signal }));
   }
 
   /** Returns the stream's layout, limits and offsets. Creates the stream if it is missing, since `end` needs its id. */
   async status(options?: CallOptions): Promise<StreamStatus> {
-    return this.#log.call(signalOf('status', options, this.#log.link.reporting), async (info, signal) => {
+    return this.#log.call(signalOf('status', options, this.#log.link.reporter), async (info, signal) => {
       const { engine } = this.#log.link;
       const bounds = await engine.bounds(info, { signal });
       const deduplicationWindowMs = this.#parts.dropsLateDuplicates
@@ -298,7 +298,7 @@ export class Stream<Input = unknown, Data = Input> {
   async trim(before: From, options?: CallOptions): Promise<void> {
     const log = this.#log;
     checkFrom('before', before);
-    const signal = signalOf('trim', options, this.#log.link.reporting);
+    const signal = signalOf('trim', options, this.#log.link.reporter);
     if (await log.isMissing(signal)) return;
     const offsets = await log.call(signal, (info, signal) => {
       if (!info.versioned) return log.resolveOffsets(info, before, signal);
@@ -320,7 +320,7 @@ export class Stream<Input = unknown, Data = Input> {
   async erase(key: string, options?: CallOptions): Promise<void> {
     const log = this.#log;
     const stored = this.#parts.format.keyOf(key);
-    const callerSignal = signalOf('erase', options, this.#log.link.reporting);
+    const callerSignal = signalOf('erase', options, this.#log.link.reporter);
     if (await log.isMissing(callerSignal)) throw notVersioned(log.name, 'erase');
     await log.call(callerSignal, (info, signal) =>
       log.link.engine.erase(info, log.partitionOf(requireVersioned(info, 'erase'), stored), stored, { signal }),
@@ -333,7 +333,7 @@ export class Stream<Input = unknown, Data = Input> {
    * @throws QuorateError with code `conflict` if the stream still has consumers
    */
   async delete(options?: CallOptions): Promise<void> {
-    const signal = signalOf('delete', options, this.#log.link.reporting);
+    const signal = signalOf('delete', options, this.#log.link.reporter);
     if (await this.#log.isMissing(signal)) return;
     const groups = (await this.groups(options)).map((name) => this.group(name));
     for (const group of groups) await group.requireUnused(signal);

@@ -122,7 +122,7 @@ export class Streams implements AsyncDisposable {
       'stream',
       options,
       'partitions versioned maxBytes maxAgeMs schema format dropLateDuplicates',
-      this.#link.reporting,
+      this.#link.reporter,
     );
     const appender = this.#getAppender(checkStreamName(this.engine, name), checkSettings(this.engine, options));
     const schema = options.schema === undefined ? undefined : checkSchema('schema', options.schema);
@@ -138,7 +138,7 @@ export class Streams implements AsyncDisposable {
 
   /** Lists the engine's streams, including dead-letter streams: up to 11,000, and on Kafka up to 1,000. */
   async streams(options?: CallOptions): Promise<readonly StreamInfo[]> {
-    const infos = await this.#link.call(signalOf('streams', options, this.#link.reporting), (signal) =>
+    const infos = await this.#link.call(signalOf('streams', options, this.#link.reporter), (signal) =>
       this.engine.list({ signal }),
     );
     return infos.map((info) => ({ ...info }));

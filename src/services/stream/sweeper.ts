@@ -59,7 +59,7 @@ export class Sweeper {
     const { link, name } = this.#log;
     const { clock, random, engine } = link;
     const { signal } = this.#stopped;
-    const report = link.reporter(link.reporting, `old records of the stream ${name} cannot be removed`);
+    const report = link.engineFailures(`old records of the stream ${name} cannot be removed`);
     const onFailure = (error: unknown): void => (isQuorateError(error, 'stream-deleted') ? this.stop() : report(error));
     const sweep = (): Promise<boolean> => link.attempt(signal, (signal) => engine.sweep(this.#info, { signal }));
     while (!signal.aborted) {

@@ -136,7 +136,10 @@ it('a client still flushes briefly when its flush deadline has passed', async ()
 it('a component inherits `onError` from its client unless it has its own `log`', () => {
   const onError = vi.fn();
   const link = new Link('Jobs', open().engine, { onError });
-  expect([{}, { log() {} }].map((options) => link.reportingOf(options).onError)).toEqual([onError, undefined]);
+  expect([{}, { log() {} }].map((options) => link.reporter.inherit(options).options.onError)).toEqual([
+    onError,
+    undefined,
+  ]);
 });
 
 it("an outage is logged to each component's own `log`", () => {

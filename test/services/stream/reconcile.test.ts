@@ -35,7 +35,7 @@ describe('taking over partition 2, whose database position is 5', () => {
     const run = {
       assignment: { partition: 2, isCopy: true, seek: null, requireValid() {}, ...position },
       source: { opened: { info }, log: { link: { newId: () => 'owner' } }, until },
-      processor: { parts: { group: 'g', logging: { log() {} }, dead: {}, onClaim } },
+      processor: { parts: { group: 'g', warner: { warn() {} }, dead: {}, onClaim } },
       committer,
     } as unknown as PartitionRun;
     return { steps, claim, committer, done: reconcile({ claim } as unknown as PositionTable, run) };
@@ -94,7 +94,7 @@ describe('a restore watch', () => {
     } as unknown as Log;
     const table = { shared, read: vi.fn(async () => offsetsOf(5, 5, 5)), claim: vi.fn() };
     const runs = offsets.map((offset, partition) => ({ offset, assignment: { partition }, fail: vi.fn() }));
-    const parts = { link, group: 'g', rules: { ttlMs: 100 }, dead: { log }, logging: { log() {} } };
+    const parts = { link, group: 'g', rules: { ttlMs: 100 }, dead: { log }, warner: { warn() {} } };
     const watch = new RestoreWatch(table as never, parts as never, new Set(runs) as never);
     return { clock, controller, signal, group, log, readStoredInfo, table, runs, watch };
   }

@@ -10,7 +10,7 @@ import { resolveQueueRules } from '../../jobs/rules.ts';
  * Extends the replicated state of jobs with the implementation of `context.addJob`, which lets the user's commands
  * enqueue a job atomically.
  */
-export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<JobsLink, 'clock' | 'reporting'>): JobsState {
+export function withAddJob(jobs: JobsState, { clock, reporter }: Pick<JobsLink, 'clock' | 'reporter'>): JobsState {
   const addJob = (
     state: WritableState,
     queue: string,
@@ -20,7 +20,7 @@ export function withAddJob(jobs: JobsState, { clock, reporting }: Pick<JobsLink,
     const unsupportedKey = ['children', 'ifWaiting'].find((key) => Reflect.get(options, key) !== undefined);
     if (unsupportedKey !== undefined)
       throw new InvalidOptionError(unsupportedKey, 'given', 'left out in context.addJob; use queue.add');
-    checkOptionKeys('addJob', options, 'id key priority delayMs runAt maxJobs', reporting);
+    checkOptionKeys('addJob', options, 'id key priority delayMs runAt maxJobs', reporter);
     const { maxJobs, ...jobOptions } = options;
     const newId = (): string => `${state.context.id}-${state.sequence.value.toString(36)}`;
     const { job } = createDraft(

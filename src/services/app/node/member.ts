@@ -1,4 +1,3 @@
-import { checkRecord } from '../../../base/core/options.ts';
 import { Lifetime } from '../../../base/waiting/index.ts';
 import { checkDirectory } from '../../../io/storage/file/options.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
@@ -42,7 +41,7 @@ export async function openAppMember<State extends AnyState>(
 export async function connectAppMembers<State extends AnyState>(
   options: AppOptionsOf<ConnectOptions, State>,
 ): Promise<AppClient<State, BackupCall>> {
-  const members = checkRecord('members', options.members, 'a record of addresses by id').map(([id]) => id);
+  const members = Object.keys(options.members);
   const transport = await openClientTransport(options);
   return Lifetime.closeOnFailure(transport, async () => {
     const client = openAppClient<State, BackupCall>({ ...options, transport, members }, (operator) => ({

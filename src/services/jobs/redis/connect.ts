@@ -1,5 +1,5 @@
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { warn } from '../../../base/core/report.ts';
 import { Lifetime } from '../../../base/waiting/index.ts';
 import type { EngineTlsOptions } from '../../../io/client/tls.ts';
 import type { RedisAccess } from '../../../io/redis/address.ts';
@@ -55,7 +55,7 @@ export async function connectRedisJobs(options: RedisJobsOptions): Promise<Jobs>
   const engine = new RedisJobEngine(await loadRedis('jobs on Redis'), settings);
   return Lifetime.closeOnFailure(engine, async () => {
     const jobs = new Jobs(engine, pickOptions(options, LINK_KEYS));
-    for (const risk of await engine.findRisks()) warn(options, 'unsafe-setting', risk);
+    for (const risk of await engine.findRisks()) jobs[INTERNALS].reporter.warn('unsafe-setting', risk);
     return jobs;
   });
 }

@@ -2,7 +2,7 @@ import { evictOldest } from '../../../base/collections/evict.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import type { Report, ReportOptions } from '../../../base/core/report.ts';
+import { type Report, Reporter } from '../../../base/core/report.ts';
 import { backOffMs, expectWork, sleepInBackground, WakeablePause } from '../../../base/waiting/index.ts';
 import { BACK_OFF } from '../../engine-client/link.ts';
 import { MAX_BATCH, type StoredSchedule } from '../engine.ts';
@@ -45,10 +45,10 @@ export class ScheduleDispatcher {
   #lostRaces = 0;
   readonly #stalledClock = new StalledClockGuard();
 
-  constructor(link: JobsLink, rules: QueueRules, reporting: ReportOptions, signal: AbortSignal) {
+  constructor(link: JobsLink, rules: QueueRules, reporter: Reporter, signal: AbortSignal) {
     this.#link = link;
     this.#rules = rules;
-    this.#report = link.reporter(reporting, `a schedule of the queue ${rules.name} needs attention`);
+    this.#report = link.engineFailures(`a schedule of the queue ${rules.name} needs attention`, reporter);
     this.#signal = signal;
   }
 

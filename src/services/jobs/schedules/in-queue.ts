@@ -7,7 +7,8 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
-import { reporter, warn } from '../../../base/core/report.ts';
+import { reporter } from '../../../base/core/report.ts';
+import type { WarningCode } from '../../../base/core/warning-codes.ts';
 import { checkSignal, Lifetime } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { createDraft } from '../draft.ts';
@@ -189,7 +190,7 @@ export class QueueSchedules {
       const { record, warning } = redefine(name, expected, definition, now, definedChecksums.get(name));
       if (warning !== undefined) {
         if (record === undefined && runBy === 'workers' && warning.code !== 'invalid-option') throw warning;
-        warn(this.#link.reporting, warning.code, warning.message);
+        this.#link.reporter.warn(warning.code as WarningCode, warning.message);
       }
       if (record === undefined) return now;
       const write = (): Promise<boolean> => this.#change(createScheduleChange(name, expected, record), signal);
@@ -244,9 +245,9 @@ export class QueueSchedules {
   }
 
   #start(name: string, definition: Definition, startedAt: number): { readonly loop: ScheduleLoop; handles: number } {
-    const { clock, random, reporting } = this.#link;
+    const { clock, random, reporter } = this.#link;
     const { loops } = this.#shared;
-    const report = reporter({ clock, ...reporting }, `the schedule ${name} of ${this.#rules.name} needs attention`);
+    const report = reporter.failures(`the schedule ${name} of ${this.#rules.name} needs attention`);
     const unregister = this.#link.adopt({ close: () => loop.close() });
     const onEnd = (): void => void (loops.delete(name), unregister());
     const read = (signal: AbortSignal): Promise<ScheduleSnapshot> => this.#read(name, signal);

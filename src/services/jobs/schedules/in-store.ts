@@ -81,8 +81,6 @@ export async function openSchedule<Input = undefined>(
   handler: SlotHandler<Input>,
   options: StoreScheduleOptions = {},
 ): Promise<RunningStoreSchedule<Input>> {
-  if (typeof (store as Partial<CoordinationStore> | undefined)?.openSession !== 'function')
-    throw new InvalidOptionError('store', store, 'a CoordinationStore');
   checkOptionKeys('openSchedule', options, `${RUN_KEYS} signal`);
   refuseUnknownKeys('a schedule', definition, DEFINITION_KEYS);
   const [{ clock }, key] = [store, keyOf(checkName('the name of the schedule', name))];

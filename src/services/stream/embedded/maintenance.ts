@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { reporter, warn } from '../../../base/core/report.ts';
+import { reporter, Reporter, type Warner } from '../../../base/core/report.ts';
 import { sleepInBackground } from '../../../base/waiting/index.ts';
 import { isWorthRepeating } from '../../../replication/sessions/retrying-call.ts';
 import type { StreamsRequest } from './protocol.ts';
@@ -19,7 +19,7 @@ const MAX_SWEEP_ROUNDS = 12;
 export interface StreamMaintenanceDeps {
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  readonly reporting: Parameters<typeof reporter<[]>>[0];
+  readonly reporter: Reporter;
   readonly machine: { readonly state: StreamsState };
   readonly isLeader: () => boolean;
   /**
@@ -35,15 +35,14 @@ export interface StreamMaintenanceDeps {
  * streams.
  */
 export async function runMaintenance(deps: StreamMaintenanceDeps): Promise<void> {
-  const { clock, signal, reporting, machine } = deps;
+  const { clock, signal, reporter, machine } = deps;
   const rekey = createRequester(deps, 'the records of the streams have no key for this member');
   const sweep = createRequester(deps, 'old records of a stream cannot be removed');
-  let hasWarned = false;
   for (let round = 0; !signal.aborted; round++) {
     const keyLabel = deps.missingKeyLabel();
     if (keyLabel !== undefined) await rekey({ $stream: 'rekey', madeFor: keyLabel });
     const streams = [...machine.state.streams.values()];
-    if (machine.state.dataKeys.cipher !== undefined) hasWarned ||= warnOfPlaintext(reporting, streams);
+    if (machine.state.dataKeys.cipher !== undefined) warnOfPlaintext(reporter, streams);
     for (const { info } of streams.filter((stream) => isSweepDue(stream, round)))
       if (deps.isLeader()) await sweep({ $stream: 'sweep', name: info.name, id: info.id });
     await sleepInBackground(clock, MAINTENANCE_INTERVAL_MS, signal);
@@ -52,10 +51,10 @@ export async function runMaintenance(deps: StreamMaintenanceDeps): Promise<void>
 
 /** Creates a function that sends a request once, and reports permanent failures. The next round retries. */
 function createRequester(
-  { clock, signal, reporting, askLeader }: StreamMaintenanceDeps,
+  { signal, reporter, askLeader }: StreamMaintenanceDeps,
   event: string,
 ): StreamMaintenanceDeps['askLeader'] {
-  const report = reporter({ ...reporting, clock }, event);
+  const report = reporter.failures(event);
   return (request) =>
     askLeader(request).catch((error: unknown) => {
       const isGone = signal.aborted || isQuorateError(error, 'closed') || isQuorateError(error, 'stream-deleted');
@@ -72,14 +71,13 @@ function isSweepDue({ info, partitions }: StoredStream, round: number): boolean 
   );
 }
 
-/** Warns about streams that still have unencrypted records. Returns whether it warned. */
-function warnOfPlaintext(reporting: StreamMaintenanceDeps['reporting'], streams: readonly StoredStream[]): boolean {
+/** Warns about streams that still have unencrypted records. */
+function warnOfPlaintext(warner: Warner, streams: readonly StoredStream[]): void {
   const names = streams.filter(hasPlainRecords).map(({ info }) => info.name);
-  if (names.length === 0) return false;
+  if (names.length === 0) return;
   const problem = `records from before the option encryption are not encrypted, in the streams ${names.join(', ')}`;
   const remedy = 'wait until retention has removed them, or copy each stream to a new one and delete it';
-  warn(reporting, 'journal-plain', `${problem}; ${remedy}`);
-  return true;
+  warner.warnOnce('journal-plain', 'plain records', () => `${problem}; ${remedy}`);
 }
 
 /**

@@ -176,7 +176,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
    */
   load(key: string, options?: CallOptions): Promise<AggregateState<State>>;
   async load(key: string, options: InTransaction = {}): Promise<AggregateState<State, Position | null>> {
-    checkOptionKeys('load', options, 'query signal', this.#log.link.reporting);
+    checkOptionKeys('load', options, 'query signal', this.#log.link.reporter);
     const call = { signal: checkSignal(options.signal), query: queryOf(this.#log, options) };
     const { state, version, position } = await this.#histories.read(checkLabel('key', key), call);
     return { state, version, position };
@@ -209,7 +209,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
       id,
       expected,
       headers: userHeaders = {},
-    } = checkOptionKeys('execute', options, 'id expected headers query signal', this.#log.link.reporting);
+    } = checkOptionKeys('execute', options, 'id expected headers query signal', this.#log.link.reporter);
     const headers = checkHeaders(userHeaders);
     if (COMMAND_ID in headers)
       throw new InvalidOptionError(`headers.${COMMAND_ID}`, headers[COMMAND_ID], 'left out; use the option id instead');
@@ -240,7 +240,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
    * Copies stay in projections, dead letters and backups.
    */
   async erase(key: string, options?: CallOptions): Promise<void> {
-    const signal = signalOf('erase', options, this.#log.link.reporting);
+    const signal = signalOf('erase', options, this.#log.link.reporter);
     await this.#stream.erase(key, { signal });
     await this.#snapshots.delete(key, signal).catch((error: unknown) => {
       throw error === signal?.reason ? error : withUnknownOutcome(error);

@@ -4,7 +4,7 @@
  */
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { isNativePromise } from '../../../base/core/realms.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
+import type { LogOptions } from '../../../base/core/report.ts';
 import { checkSync, isGenerator, tryOrUndefined } from '../../../base/core/callback-results.ts';
 import type { Log } from '../log.ts';
 import type { Offsets } from '../position.ts';
@@ -56,5 +56,5 @@ export function partsOf(stream: Pick<Stream, 'parts'>): StreamParts {
 export function warnIfTrimmed({ name, link }: Log, start: Offsets, options: LogOptions): void {
   if ([...start.values()].every((offset) => offset === 0)) return;
   const problem = `the stream ${name} was trimmed, so a projection that is not built yet may lack its oldest records`;
-  warn(link.reportingOf(options), 'trimmed', `${problem}; if it needs them all, use a stream without retention`);
+  link.reporter.inherit(options).warn('trimmed', `${problem}; if it needs them all, use a stream without retention`);
 }

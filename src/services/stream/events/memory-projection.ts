@@ -1,7 +1,7 @@
 import { ClosedError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { checkSync } from '../../../base/core/callback-results.ts';
-import { reporter, createWarnOnce, type WarnOnce, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { reporter, type Report, type ReportOptions, type Warner } from '../../../base/core/report.ts';
 import type { StandardSchema } from '../../../base/core/standard-schema.ts';
 import { checkSignal, unlessAborted, withAnySignal } from '../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';
@@ -64,7 +64,7 @@ export async function openMemoryProjection<State, Written, Event>(
  */
 export class MemoryProjection<State> implements AsyncDisposable {
   readonly #log: Log;
-  readonly #warnOnce: WarnOnce;
+  readonly #warner: Warner;
   readonly #opened: OpenedStream;
   readonly #schema: StandardSchema | undefined;
   readonly #evolve: MemoryProjectionOptions<State, unknown>['evolve'];
@@ -86,8 +86,8 @@ export class MemoryProjection<State> implements AsyncDisposable {
     options: MemoryProjectionOptions<State, unknown>,
   ) {
     const { log } = parts.appender;
-    const reporting = log.link.reportingOf(options);
-    this.#warnOnce = createWarnOnce(reporting);
+    const reporter = log.link.reporter.inherit(options);
+    this.#warner = reporter;
     const errorContext = `a projection of the stream ${log.name} has trouble`;
     this.#log = log;
     this.#opened = opened;
@@ -97,7 +97,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     this.#state = checkSync('initial', options.initial());
     const unregister = log.link.adopt(this);
     this.#following = outsideTrace(() =>
-      this.#follow(reporter(reporting, errorContext), log.link.reporter(reporting, errorContext)),
+      this.#follow(reporter.failures(errorContext), log.link.engineFailures(errorContext, reporter)),
     ).finally(unregister);
   }
 
@@ -161,7 +161,7 @@ export class MemoryProjection<State> implements AsyncDisposable {
     const [schema, evolve] = [this.#schema, this.#evolve];
     const prefix = positionPrefix(this.#opened.info, partition);
     const plain = stored.map((record) => toRecord(record, partition, prefix));
-    for (const record of plain) checkRounding(record, this.#log.name, this.#warnOnce);
+    for (const record of plain) checkRounding(record, this.#log.name, this.#warner);
     const records =
       schema === undefined ? plain : await Promise.all(plain.map((record) => parseRecord(schema, record)));
     for (const record of records) this.#state = checkEvolved(evolve(this.#state, record.data, record));

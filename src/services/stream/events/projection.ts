@@ -117,8 +117,7 @@ export class Projection<Written = unknown, Event = Written> {
    */
   constructor(stream: Stream<Written, Event>, name: string, options: GroupOptions = {}) {
     this.#log = partsOf(stream).appender.log;
-    if (typeof name !== 'string' || !/^[\w-]{1,40}$/.test(name))
-      throw new InvalidOptionError('name', name, '1 to 40 letters, digits, _ and -');
+    if (!/^[\w-]{1,40}$/.test(name)) throw new InvalidOptionError('name', name, '1 to 40 letters, digits, _ and -');
     this.name = name;
     this.#stream = stream;
     this.#versions = new ProjectionVersions(this.#log.link, name);
@@ -158,15 +157,15 @@ export class Projection<Written = unknown, Event = Written> {
     const group = this.#groupNameOf(version);
     const keys =
       'concurrency backoffMs maxBackoffMs timeoutMs maxStuckMs ttlMs drainMs id database table maxLagMs signal onError log';
-    const { maxLagMs = 5000, signal, ...rest } = checkOptionKeys('run', options, keys, this.#log.link.reporting);
+    const { maxLagMs = 5000, signal, ...rest } = checkOptionKeys('run', options, keys, this.#log.link.reporter);
     checkNumber('maxLagMs', maxLagMs, { min: 500, max: Infinity, integer: false });
     checkHandler('handler', handler);
     if (this.#table !== undefined && options.database === undefined)
       throw new InvalidOptionError('database', undefined, 'given to run too, since the projection has one');
     const { link } = this.#log;
     const { clock, random } = link;
-    const reporting = link.reportingOf(options);
-    const report = reporter(reporting, `the projection ${group} could not be marked as ready; retrying`);
+    const reporter = link.reporter.inherit(options as ReportOptions);
+    const report = reporter.failures(`the projection ${group} could not be marked as ready; retrying`);
     const { ready, latest } = await this.#markBehindIfOvertaken(version, checkSignal(signal));
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;
     const claimWakeUp = new WakeablePause(clock);
@@ -220,7 +219,7 @@ export class Projection<Written = unknown, Event = Written> {
    * while it was stopped. This costs one request, and with several versions up to one more for each.
    */
   async current(options?: CallOptions): Promise<number | null> {
-    const signal = signalOf('current', options, this.#log.link.reporting);
+    const signal = signalOf('current', options, this.#log.link.reporter);
     return this.#findCurrentVersion(await this.#readVerifiedStatuses(signal), signal);
   }
 
@@ -273,7 +272,7 @@ export class Projection<Written = unknown, Event = Written> {
 
   /** Returns the versions of the projection, each with its lag. */
   async status(options?: CallOptions): Promise<ProjectionStatus> {
-    const signal = signalOf('status', options, this.#log.link.reporting);
+    const signal = signalOf('status', options, this.#log.link.reporter);
     const groupPattern = new RegExp(`^${this.name}-v([1-9]\\d{0,5})$`);
     const [groups, statuses] = await Promise.all([this.#stream.groups({ signal }), this.#readVerifiedStatuses(signal)]);
     const numbers = groups.flatMap((group) => groupPattern.exec(group)?.[1] ?? []).map(Number);
@@ -295,7 +294,7 @@ export class Projection<Written = unknown, Event = Written> {
    * @throws QuorateError with code `conflict` while the version runs in some process
    */
   async drop(version: number, options?: CallOptions): Promise<void> {
-    const signal = signalOf('drop', options, this.#log.link.reporting);
+    const signal = signalOf('drop', options, this.#log.link.reporter);
     const group = this.#stream.group(this.#groupNameOf(version));
     await group.requireUnused(signal);
     await asOneCall(signal, async (write) => {

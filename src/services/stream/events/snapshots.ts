@@ -1,7 +1,7 @@
 import { crc32 } from '../../../base/core/crc32.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter, type Report } from '../../../base/core/report.ts';
+import type { Report } from '../../../base/core/report.ts';
 import { encoder } from '../../../base/core/utf8.ts';
 import { withAnySignal, withTimeout } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -47,7 +47,6 @@ export interface SnapshotOptions {
 export function storeSnapshots(store: CoordinationStore, prefix = 'snapshots/'): SnapshotStore {
   if (typeof (store as Partial<CoordinationStore> | undefined)?.put !== 'function')
     throw new InvalidOptionError('store', store, 'a CoordinationStore');
-  if (typeof prefix !== 'string') throw new InvalidOptionError('prefix', prefix, 'a string');
   return {
     get: async (key, options) => (await store.get(prefix + key, options))?.text,
     set: (key, text, options) => store.put(prefix + key, text, options),
@@ -93,13 +92,11 @@ export class Snapshots {
 
   /** @throws InvalidOptionError */
   constructor(log: Log, options: SnapshotOptions | undefined, maxBytes: number, initial: () => unknown) {
-    const { clock, reporting } = log.link;
     this.#log = log;
     this.#initial = initial;
     this.#storeOptions = options === undefined ? undefined : checkSnapshotOptions(options);
     this.#maxBytes = checkNumber('cacheBytes', maxBytes, { min: 0 });
-    this.#report = reporter(
-      { ...reporting, clock },
+    this.#report = log.link.reporter.failures(
       `a snapshot of the stream ${log.name} failed, so its events are read instead`,
     );
   }
@@ -171,9 +168,9 @@ export class Snapshots {
    */
   warnOfNewStream(): void {
     const problem = `the stream ${this.#log.name} was created again, so keys that had events look new`;
-    this.#log.link.warnOnce(
-      problem,
+    this.#log.link.reporter.warnOnce(
       'stream-deleted',
+      problem,
       () => `${problem}; unless you deleted it, restore the server's data`,
     );
   }
@@ -265,7 +262,6 @@ function checksumOf(text: string): number {
 function checkSnapshotOptions(options: SnapshotOptions): Required<SnapshotOptions> {
   checkOptionKeys('snapshots', options, 'store schemaVersion every timeoutMs');
   const { store, schemaVersion, every = 100, timeoutMs = 1000 } = options;
-  for (const method of ['get', 'set', 'delete'] as const) (Object(store) as Record<string, () => unknown>)[method]!;
   return {
     store,
     schemaVersion: checkNumber('snapshots.schemaVersion', schemaVersion, { min: 1 }),

@@ -1,5 +1,5 @@
 import { describeValue, QuorateError } from '../../../base/core/errors.ts';
-import { checkList, checkRecord } from '../../../base/core/options.ts';
+import { checkRecord } from '../../../base/core/options.ts';
 import { isGenerator } from '../../../base/core/callback-results.ts';
 import { isNativePromise } from '../../../base/core/realms.ts';
 import { checkSchema, type SchemaResult, type StandardSchema } from '../../../base/core/standard-schema.ts';
@@ -36,8 +36,7 @@ export function upcasting<Event extends VersionedEvent, Written = Event>(
   schema?: StandardSchema<unknown, Event>,
 ): StandardSchema<Written, Event> {
   const entries = checkRecord<Step[]>('upcasters', upcasters as never, 'an object with a list for each type');
-  const stepsOf = (type: string, steps: Step[]): Step[] =>
-    checkList(`upcasters.${type}`, steps, 'functions').map((step) => step);
+  const stepsOf = (type: string, steps: Step[]): Step[] => [...steps];
   const byType = new Map(entries.map(([type, steps]) => [type, stepsOf(type, steps)]));
   if (schema !== undefined) checkSchema('schema', schema);
   const validate = (value: unknown): SchemaResult<Event> | Promise<SchemaResult<Event>> => {

@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, createWarnOnce, redirectWarnings, type Report } from '../../../base/core/report.ts';
+import { reporter, type Report } from '../../../base/core/report.ts';
 import {
   holdProcess,
   linkAbort,
@@ -123,17 +123,16 @@ export class Consumer implements AsyncDisposable {
   ) {
     const { link, name: stream } = parts.appender.log;
     const { clock } = link;
-    const checked = redirectWarnings(link.warnOnce, () => resolveConsumerRules(options, link.newId(), link.appSchema));
-    const rules = { ...checked, mayGiveUp };
-    const reporting = link.reportingOf(options);
-    const report = reporter<[FailedRecord]>(reporting, 'a record failed', (record) => ({ ...record }));
+    const reporter = link.reporter.inherit<[record?: FailedRecord]>(options);
+    const rules = { ...resolveConsumerRules(options, link.newId(), link.appSchema, link.reporter), mayGiveUp };
+    const report = reporter.failures('a record failed', (record) => ({ ...record }));
     this.group = new Group(parts, group);
     this.#parts = parts;
     const errorContext = `a consumer of the stream ${stream} in the group ${group} has trouble`;
-    this.#report = reporter(reporting, errorContext);
+    this.#report = reporter.failures(errorContext);
     // The link's reporter is for outages of the engine. If positions are stored in the user's database, an error may
     // come from that database instead, so use the consumer's own reporter.
-    this.#reportEngine = rules.table ? this.#report : link.reporter(reporting, errorContext);
+    this.#reportEngine = rules.table ? this.#report : link.engineFailures(errorContext, reporter);
     const [{ schema }, dead] = [parts, parts.deadLetterAppender(group)];
     const { timeoutMs } = rules;
     const timeoutError = (_: string, cause: unknown): Error =>
@@ -156,10 +155,9 @@ export class Consumer implements AsyncDisposable {
       handler: handler as never,
       dead,
       report,
-      warnOnce: createWarnOnce(reporting),
+      warner: reporter,
       runner,
       batchLimiter: new BatchLimiter(clock, this.#report),
-      logging: reporting,
       onClaim,
     });
     this.#restoreWatch = rules.table && new RestoreWatch(rules.table, this.#processor.parts, this.#runs);
@@ -213,7 +211,7 @@ export class Consumer implements AsyncDisposable {
    * @throws QuorateError with code `conflict` if a group with `database` is paused after a seek to before a dead letter
    */
   async replayDead(options?: CallOptions): Promise<number> {
-    const callerSignal = signalOf('replayDead', options, this.#parts.appender.log.link.reporting);
+    const callerSignal = signalOf('replayDead', options, this.#parts.appender.log.link.reporter);
     const replay = asOneCall(callerSignal, (write) =>
       withAnySignal([callerSignal, this.#draining.signal], (signal) => this.#replay(signal, undefined, write)),
     );

@@ -118,7 +118,7 @@ export class Group<Data = unknown> {
 
   /** Returns the group's members, its lag and its number of dead letters. */
   async status(options?: CallOptions): Promise<GroupStatus> {
-    const callerSignal = signalOf('status', options, this.#log.link.reporting);
+    const callerSignal = signalOf('status', options, this.#log.link.reporter);
     if (await this.#log.isMissing(callerSignal)) return statusWithoutStream(this.#log.name, this.name);
     const [info, stored, bounds] = await this.#log.call(callerSignal, async (info, signal) => [
       info,
@@ -179,7 +179,7 @@ export class Group<Data = unknown> {
    * handles them again.
    */
   async deadLetters(options: DeadLettersOptions = {}): Promise<readonly DeadLetter<Data>[]> {
-    const { limit = 100 } = checkOptionKeys('deadLetters', options, 'limit signal', this.#log.link.reporting);
+    const { limit = 100 } = checkOptionKeys('deadLetters', options, 'limit signal', this.#log.link.reporter);
     checkNumber('limit', limit, { min: 1, max: MAX_RECORDS });
     const dead = await findDeadRange(this.#deadLog, this.name, options.signal);
     if (dead === undefined || dead.count === 0) return [];
@@ -198,7 +198,7 @@ export class Group<Data = unknown> {
 
   /** Deletes the group's dead letters, and returns their number. */
   async dropDead(options?: CallOptions): Promise<number> {
-    const callerSignal = signalOf('dropDead', options, this.#log.link.reporting);
+    const callerSignal = signalOf('dropDead', options, this.#log.link.reporter);
     const dead = await findDeadRange(this.#deadLog, this.name, callerSignal);
     if (dead === undefined || dead.count === 0) return 0;
     await asOneCall(callerSignal, async (write) => {
@@ -217,7 +217,7 @@ export class Group<Data = unknown> {
    * @throws QuorateError with code `conflict` if the group still has consumers
    */
   async delete(options?: CallOptions): Promise<void> {
-    const callerSignal = signalOf('delete', options, this.#log.link.reporting);
+    const callerSignal = signalOf('delete', options, this.#log.link.reporter);
     if (await this.#log.isMissing(callerSignal)) return;
     await this.requireUnused(callerSignal);
     await asOneCall(callerSignal, async (write) => {
@@ -244,7 +244,7 @@ export class Group<Data = unknown> {
     options: CallOptions | undefined,
     request: (info: StreamInfo, signal: AbortSignal) => Promise<Result>,
   ): Promise<Result> {
-    return this.#log.call(signalOf(call, options, this.#log.link.reporting), request);
+    return this.#log.call(signalOf(call, options, this.#log.link.reporter), request);
   }
 
   #waitUntil(call: string, target: From, options: GroupWaitOptions, defaultTimeoutMs: number): Promise<void> {
@@ -302,7 +302,7 @@ export function withWaitOptions<Result>(
   action: (signal: AbortSignal) => Promise<Result>,
 ): Promise<Result> {
   const { call, options, defaultTimeoutMs, subject } = wait;
-  const { timeoutMs = defaultTimeoutMs } = checkOptionKeys(call, options, 'timeoutMs signal', log.link.reporting);
+  const { timeoutMs = defaultTimeoutMs } = checkOptionKeys(call, options, 'timeoutMs signal', log.link.reporter);
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
   const what = `the wait for ${subject} of the stream ${log.name}`;
   const signal = checkSignal(options.signal);
@@ -364,13 +364,13 @@ export async function findDeadRange(
  * forgets it after a week. An engine that does not administer its streams may lack the permission, and then only warns.
  */
 export async function trimDeadLetters(dead: Log, until: number, callerSignal: AbortSignal | undefined): Promise<void> {
-  const { engine, warnOnce } = dead.link;
+  const { engine, reporter } = dead.link;
   try {
     await dead.call(callerSignal, (info, signal) => engine.trim(info, 0, until, { signal }));
   } catch (error) {
     if (engine.caps.administers || callerSignal?.aborted === true) throw error;
     const risk = `finished dead letters stay in ${dead.name}, and return if ${engine.name} forgets the group's offset`;
-    warnOnce(risk, 'unsafe-setting', () => `${risk}; allow deleting its records: ${reasonOf(error)}`);
+    reporter.warnOnce('unsafe-setting', risk, () => `${risk}; allow deleting its records: ${reasonOf(error)}`);
   }
 }
 

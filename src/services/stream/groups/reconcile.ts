@@ -4,7 +4,6 @@
  * (decision 35). A run is one consumer's ownership of a partition.
  */
 import { QuorateError } from '../../../base/core/errors.ts';
-import { warn } from '../../../base/core/report.ts';
 import { sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
 import type { StreamInfo } from '../engine.ts';
 import type { Log } from '../log.ts';
@@ -49,7 +48,7 @@ export async function reconcile(table: PositionTable, run: PartitionRun): Promis
   const { offset } = position;
   if (position.death !== null) run.interruptedOffset = offset;
   const isBehind = assignment.isCopy && offset < (assignment.offset ?? 0);
-  if (isBehind) warn(parts.logging, 'foreign-position', rollbackMessage(parts));
+  if (isBehind) parts.warner.warn('foreign-position', rollbackMessage(parts));
   await parts.onClaim?.(isBehind, releasing);
 
   const replayGuard = new DeadLetterReplayGuard(table, source.origin, parts.group);
@@ -157,12 +156,12 @@ export class RestoreWatch {
    * cannot be applied again, so the stored position is advanced past them.
    */
   async #skipLostReplays(signal: AbortSignal): Promise<void> {
-    const [table, { link, stream, group, dead, logging }] = [this.#table, this.#parts];
+    const [table, { link, stream, group, dead, warner }] = [this.#table, this.#parts];
     const info = await dead.log.readStoredInfo(signal);
     if (info === undefined || !(await hasRolledBack({ log: dead.log, group, table }, signal))) return;
     const problem = `the database lacks what replayDead has applied in the group ${group} of the stream ${stream}`;
     const remedy = 'if it was restored, append again the records that were dead letters at its backup, or rebuild it';
-    warn(logging, 'foreign-position', `${problem}; ${remedy}`);
+    warner.warn('foreign-position', `${problem}; ${remedy}`);
     const { from } = await readDeadRange(link.engine, info, group, signal);
     const position = { offset: from, isCopy: false, seek: null, requireValid: () => signal.throwIfAborted() };
     await table.claim({ name: rowName(info, group, 0), owner: link.newId() }, position, async () => from);

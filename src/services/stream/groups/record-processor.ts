@@ -2,7 +2,7 @@ import { evictOldest } from '../../../base/collections/evict.ts';
 import { LinkedMap } from '../../../base/collections/linked-map.ts';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { causesOf } from '../../../base/core/reason.ts';
-import type { LogOptions, Report, WarnOnce } from '../../../base/core/report.ts';
+import type { Report, Warner } from '../../../base/core/report.ts';
 import { unlessAborted, observeRetry } from '../../../base/waiting/index.ts';
 import type { Runner } from '../../../base/waiting/runner.ts';
 import { decideRetry } from '../../../base/waiting/retry-decision.ts';
@@ -40,8 +40,7 @@ interface ProcessorParts extends Decoding {
   /** Appends to the group's dead-letter stream. */
   readonly dead: Appender;
   readonly report: Report<[FailedRecord]>;
-  readonly logging: LogOptions;
-  readonly warnOnce: WarnOnce;
+  readonly warner: Warner;
   readonly runner: Runner;
   readonly batchLimiter: BatchLimiter;
   /**
@@ -110,7 +109,7 @@ export class RecordProcessor {
       : original.record;
     const copy = { ...stored, headers: { ...stored.headers } }; // the handler may mutate the record
     const plain = toRecord(copy, original.partition, positionPrefix(info, original.partition), this.parts.format);
-    checkRounding(plain, stream, this.parts.warnOnce);
+    checkRounding(plain, stream, this.parts.warner);
     const record =
       schema === undefined ? plain : await unlessAborted(parseRecord(schema, plain), stuckOptions.holdUntil);
     const item = `the record ${record.id}`;

@@ -1,7 +1,7 @@
 /** The options of consumers, and their validation into `ConsumerRules`. */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
+import type { LogOptions, Warner } from '../../../base/core/report.ts';
 import type { BackOff } from '../../../base/waiting/index.ts';
 import { checkMaxStuck } from '../../../base/waiting/runner.ts';
 import type { Database } from '../../../io/sql/database.ts';
@@ -173,10 +173,11 @@ export function resolveConsumerRules(
   options: Partial<ConsumeInOptions>,
   newId: string,
   app?: AppSchema,
+  warner?: Warner,
 ): ConsumerRules {
   const keys =
     'from concurrency maxAttempts backoffMs maxBackoffMs timeoutMs maxStuckMs whenTrimmed ttlMs drainMs id database table onError log';
-  checkOptionKeys('consume', options, keys);
+  checkOptionKeys('consume', options, keys, warner);
   const {
     from = 'start',
     maxAttempts = 150,

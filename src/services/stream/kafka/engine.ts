@@ -1,6 +1,7 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { after, Lifetime } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -110,7 +111,7 @@ class KafkaStreamEngine implements Engine.StreamEngine {
 
   constructor(options: KafkaStreamsOptions) {
     const clock = (this.#clock = options.clock ?? systemClock);
-    this.#topics = new Topics(internalsOf(options.kafka), clock, new GroupIds(options.groupIds), options);
+    this.#topics = new Topics(internalsOf(options.kafka), clock, new GroupIds(options.groupIds), new Reporter(options));
     const retryOptions = { ...BACK_OFF, clock, random: options.random };
     this.#writer = new Writer(this.#topics, retryOptions, options.compression);
     this.groups = new KafkaGroups(this.#topics, retryOptions);

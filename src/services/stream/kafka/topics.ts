@@ -2,7 +2,8 @@ import { evictOldest } from '../../../base/collections/evict.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.ts';
+import { processWarner, type Warner } from '../../../base/core/report.ts';
+import type { WarningCode } from '../../../base/core/warning-codes.ts';
 import { hashKey128 } from '../../../base/hashing/key.ts';
 import { exponentialMs, sleep, unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
 import { unavailableError } from '../../../io/client/errors.ts';
@@ -57,7 +58,7 @@ export class Topics {
     string,
     { readonly partitions: number; readonly at: number; isCompacted?: boolean | null }
   >();
-  readonly #warnOnce: WarnOnce;
+  readonly #warner: Warner;
   /** The pending refreshes of the cached metadata, which concurrent calls share. */
   readonly #refreshes = new Map<string, Promise<unknown>>();
 
@@ -65,9 +66,9 @@ export class Topics {
     { factory, createAdmin }: ClientInternals,
     clock: Clock,
     groupIds = new GroupIds(),
-    logging: LogOptions = {},
+    warner: Warner = processWarner,
   ) {
-    this.#warnOnce = createWarnOnce(logging);
+    this.#warner = warner;
     this.groupIds = groupIds;
     this.factory = factory;
     this.brokers = new Brokers(factory, clock);
@@ -189,9 +190,9 @@ export class Topics {
   }
 
   /** Warns once per topic. */
-  warnAbout(topic: string, code: string, problem: string): void {
+  warnAbout(topic: string, code: WarningCode, problem: string): void {
     const message = `in the topic ${topic}, ${problem}`;
-    this.#warnOnce(message, code, () => message);
+    this.#warner.warnOnce(code, message);
   }
 
   /** Makes an admin request for a stream. */

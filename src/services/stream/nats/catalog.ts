@@ -4,6 +4,7 @@
  */
 import type { StreamConfig } from '@nats-io/jetstream';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { Warner } from '../../../base/core/report.ts';
 import type { Entry } from '../../coordination/entry.ts';
 import { risksOf } from '../../coordination/nats/bucket.ts';
 import { isJetStreamError } from '../../coordination/nats/errors.ts';
@@ -20,8 +21,7 @@ export interface CatalogOptions {
   readonly server: Server;
   readonly store: CoordinationStore;
   readonly replicas: number;
-  /** Called with warnings about unsafe settings and, with a `code`, about signs of lost records. */
-  readonly warn: (message: string, code?: string) => void;
+  readonly warner: Warner;
   readonly partitionsOf: (stream: StreamInfo) => readonly Partition[];
 }
 
@@ -134,10 +134,12 @@ export class Catalog {
       });
       if (found === undefined) return void missing.push(partition.name);
       requireSafe(partition, found.config);
-      for (const risk of risksOf(found.config, this.#options.replicas)) this.#options.warn(risk);
+      for (const risk of risksOf(found.config, this.#options.replicas))
+        this.#options.warner.warn('unsafe-setting', risk);
       // NATS cannot unset `deny_purge`, so setting it on an existing partition is left to the user.
       if (info.versioned && !found.config.deny_purge)
-        this.#options.warn(
+        this.#options.warner.warn(
+          'unsafe-setting',
           `a purge of the stream ${partition.name} would make its keys look new; set deny_purge in NATS`,
         );
       if (info.versioned && found.state.messages < found.state.last_seq) await this.#warnOfDeleted(partition, signal);
@@ -154,7 +156,7 @@ export class Catalog {
     if (missing.length === info.partitions) {
       const lost = `all partitions of the stream ${info.name} are gone from NATS, so it begins again without records`;
       if (await this.#deleteEntry(entry, signal))
-        this.#options.warn(`${lost}; find out what removed them`, 'stream-deleted');
+        this.#options.warner.warn('stream-deleted', `${lost}; find out what removed them`);
     } else if ((await this.#get(info.name, signal))?.revision === entry.revision)
       throw damagedError(`${missing[0]} is missing; restore it, or delete the other partitions of ${info.name} too`);
     return false;
@@ -165,7 +167,7 @@ export class Catalog {
     const sequence = await findDeleted(partition, signal).catch(() => undefined);
     if (sequence === undefined) return;
     const problem = `message ${sequence} of ${partition.name} was deleted, so its key may have gone back to an earlier version`;
-    this.#options.warn(`${problem}; restore the stream, and remove records only with erase`, 'state-damaged');
+    this.#options.warner.warn('state-damaged', `${problem}; restore the stream, and remove records only with erase`);
   }
 
   async #remove(entry: CatalogEntry, signal: Signal): Promise<void> {

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { warn } from '../../../base/core/report.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import { checkServerOptions } from '../../../io/client/settings.ts';
 import { ACCESS_KEYS, connectNats, openLink, type NatsOptions } from '../../coordination/nats/connect.ts';
 import { SERVER_KEYS } from '../../coordination/server.ts';
@@ -86,8 +86,7 @@ export interface NatsStreamsOptions
 export async function connectNatsStreams(options: NatsStreamsOptions): Promise<Streams> {
   const { servers, prefix = 'quorate', replicas = 1 } = options;
   checkOptionKeys('connectNatsStreams', options, `${ACCESS_KEYS} prefix replicas ${SERVER_KEYS} ${LINK_KEYS}`);
-  if (typeof prefix !== 'string' || !/^[\w-]{1,32}$/.test(prefix))
-    throw new InvalidOptionError('prefix', prefix, '1 to 32 letters, digits, - and _');
+  if (!/^[\w-]{1,32}$/.test(prefix)) throw new InvalidOptionError('prefix', prefix, '1 to 32 letters, digits, - and _');
   const access = { ...pickOptions(options, `${ACCESS_KEYS} ${SERVER_KEYS}`), servers };
   const settings = checkServerOptions(access);
   // The store has its own connection, so that record traffic cannot delay the lease renewals of groups.
@@ -100,8 +99,7 @@ export async function connectNatsStreams(options: NatsStreamsOptions): Promise<S
       onReconnect: () => engine?.wakeAll(),
     };
     const server = new Server(await openLink(access, settings, linkOptions), settings);
-    const onWarning = (message: string, code = 'unsafe-setting'): void => warn(options, code, message);
-    engine = new NatsStreamEngine({ server, store, prefix, replicas, warn: onWarning });
+    engine = new NatsStreamEngine({ server, store, prefix, replicas, warner: new Reporter(options) });
     return new Streams(engine, pickOptions(options, LINK_KEYS));
   } catch (error) {
     await (engine ?? store).close();

@@ -1,5 +1,5 @@
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { warn } from '../../../base/core/report.ts';
 import { Lifetime } from '../../../base/waiting/index.ts';
 import type { EngineTlsOptions } from '../../../io/client/tls.ts';
 import type { RedisAccess } from '../../../io/redis/address.ts';
@@ -80,7 +80,7 @@ export async function connectRedisStreams(options: RedisStreamsOptions): Promise
   const engine = new RedisStreamEngine(Redis, settings, store);
   return Lifetime.closeOnFailure(engine, async () => {
     const streams = new Streams(engine, pickOptions(options, LINK_KEYS));
-    for (const risk of await engine.findRisks()) warn(options, 'unsafe-setting', risk);
+    for (const risk of await engine.findRisks()) streams[INTERNALS].reporter.warn('unsafe-setting', risk);
     return streams;
   });
 }

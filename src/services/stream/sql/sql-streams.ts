@@ -1,4 +1,3 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { borrowConnections, type Connections } from '../../../io/sql/table-access.ts';
@@ -65,8 +64,6 @@ function engineOf(connections: Connections, options: Omit<SqlStreamsOptions, 'da
       options.pollMs,
     );
   }
-  if (typeof (Object(store) as Partial<CoordinationStore>).openSession !== 'function')
-    throw new InvalidOptionError('store', store, 'a CoordinationStore');
   return new SqlStreamEngine(connections, prefix, store, ownsStore, options.pollMs);
 }
 

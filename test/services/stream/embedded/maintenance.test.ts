@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import {
   runMaintenance,
@@ -21,7 +22,7 @@ function startMaintenance(
     machine,
     missingKeyLabel: keyWanted,
     signal: stop.signal,
-    reporting,
+    reporter: new Reporter({ ...reporting, clock }),
     askLeader,
     isLeader: () => isLeader,
   });

@@ -28,7 +28,9 @@ it('opening a stream warns about too few replicas and in-memory storage', async 
   const { bench, first, warn } = await openFakeEngine({}, 3);
   Object.assign(first.config, { num_replicas: 2, storage: 'memory' });
   await bench.open();
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('2 of 3')], [expect.stringContaining('memory')]]);
+  expect(warn.mock.calls).toEqual(
+    ['2 of 3', 'memory'].map((text) => ['unsafe-setting', expect.stringContaining(text)]),
+  );
 });
 
 it.each([
@@ -124,7 +126,7 @@ it('`open` warns about a versioned stream without `deny_purge`, and leaves the s
   const { engine, stream, first, warn } = await openFakeEngine({ versioned: true });
   first.config.deny_purge = false;
   await engine.open(stream);
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('deny_purge'));
+  expect(warn).toHaveBeenCalledWith('unsafe-setting', expect.stringContaining('deny_purge'));
   expect(first.config.deny_purge).toBe(false);
 });
 

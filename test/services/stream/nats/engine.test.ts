@@ -3,6 +3,7 @@ import { memoryStore } from '../../../../src/entries/coordination.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { streamEngineCases, VirtualClock } from '../../../../src/entries/testing.ts';
 import { connectNatsStreams } from '../../../../src/services/stream/nats/connect.ts';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.ts';
 import {
   dataOfSize,
@@ -25,7 +26,14 @@ function createBackend(replicas: number) {
   const store = memoryStore({ clock });
   return {
     fake,
-    open: () => new NatsStreamEngine({ server: fake.connect(), store, prefix: 'p', replicas, warn() {} }),
+    open: () =>
+      new NatsStreamEngine({
+        server: fake.connect(),
+        store,
+        prefix: 'p',
+        replicas,
+        warner: new Reporter({ log() {} }),
+      }),
   };
 }
 

@@ -17,7 +17,7 @@ export async function openFakeEngine(definition: Parameters<StreamFixture['open'
   const store = memoryStore({ clock });
   const server = fake.connect();
   const warn = vi.fn();
-  const engine = new NatsStreamEngine({ server, store, prefix: 'p', replicas, warn });
+  const engine = new NatsStreamEngine({ server, store, prefix: 'p', replicas, warner: { warn, warnOnce: warn } });
   onTestFinished(() => engine.close());
   const bench = new StreamFixture(engine, engine, 's', { clock, timeoutMs: 0, partitions: 3 });
   const stream = await bench.open(definition);

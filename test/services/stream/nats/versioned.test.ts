@@ -160,7 +160,7 @@ describe('opening a versioned stream', () => {
     const { engine, stream, admin, first, warn } = await withKey();
     await admin.deleteMessage(first.config.name, sequence, true);
     await engine.open(stream);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining(`message ${sequence} of`), 'state-damaged']]);
+    expect(warn.mock.calls).toEqual([['state-damaged', expect.stringContaining(`message ${sequence} of`)]]);
   });
 
   it('does not mistake an erased key for data loss', async () => {
@@ -175,7 +175,7 @@ describe('opening a versioned stream', () => {
     const { engine, stream, fake, warn } = await withKey();
     fake.streams.clear();
     await engine.open(stream);
-    expect(warn.mock.calls).toEqual([[expect.any(String), 'stream-deleted']]);
+    expect(warn.mock.calls).toEqual([['stream-deleted', expect.any(String)]]);
   });
 });
 
