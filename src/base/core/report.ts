@@ -160,7 +160,7 @@ export class Reporter<Details extends readonly unknown[] = []> implements Warner
   inherit<Own extends readonly unknown[] = []>(this: Reporter, options: ReporterOptions<Own>): Reporter<Own> {
     const { clock, log, onError } = this.options;
     if (options.log !== undefined) return new Reporter({ clock, log: options.log, onError: options.onError });
-    return new Reporter<Own>({ clock, log, onError: options.onError ?? onError });
+    return new Reporter<Own>({ clock, log, onError: options.onError ?? (onError as never) });
   }
 
   warn(code: WarningCode, message: string): void {

@@ -1,3 +1,4 @@
+import { LinkedMap } from '../collections/linked-map.ts';
 import { onAbort } from './signals.ts';
 
 interface Waiter {
@@ -7,8 +8,8 @@ interface Waiter {
 
 /** A semaphore: it limits concurrent work, and admits waiters in the order of their arrival. Urgent ones go first. */
 export class Slots {
-  readonly #urgent = new Set<Waiter>();
-  readonly #ordinary = new Set<Waiter>();
+  readonly #urgent = new LinkedMap<Waiter, Waiter>();
+  readonly #ordinary = new LinkedMap<Waiter, Waiter>();
   #size: number;
   #urgentSize: number;
   #used = 0;
@@ -53,7 +54,7 @@ export class Slots {
       };
       const waiter: Waiter = { admit: () => (leave(), resolve()), fail: (reason) => (leave(), reject(reason)) };
       const unwatch = signal && onAbort(signal, () => waiter.fail(signal.reason));
-      queue.add(waiter);
+      queue.set(waiter, waiter);
     });
   }
 
@@ -74,7 +75,7 @@ export class Slots {
 
   /** Rejects all waiters. Holders keep their slots. */
   rejectWaiting(reason: unknown): void {
-    for (const waiter of [...this.#urgent, ...this.#ordinary]) waiter.fail(reason);
+    for (const waiter of [...this.#urgent.values(), ...this.#ordinary.values()]) waiter.fail(reason);
   }
 
   #admitAll(): void {
@@ -82,10 +83,7 @@ export class Slots {
     this.#admit(this.#ordinary, false);
   }
 
-  #admit(queue: Set<Waiter>, isUrgent: boolean): void {
-    for (const waiter of queue) {
-      if (!this.tryAcquire(isUrgent)) return;
-      waiter.admit();
-    }
+  #admit(queue: LinkedMap<Waiter, Waiter>, isUrgent: boolean): void {
+    while (queue.size > 0 && this.tryAcquire(isUrgent)) queue.first!.admit();
   }
 }

@@ -4,11 +4,10 @@ import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/e
 import { pickOptions } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { Lifetime } from '../../base/waiting/index.ts';
-import { outageOf } from '../../io/client/outage.ts';
 import type { AnyState } from '../../replication/state/define.ts';
 import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.ts';
 import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.ts';
-import { holdersOf } from '../coordination/drain.ts';
+import { internalsOf } from '../coordination/internals.ts';
 import { openCoordinator, type Coordinator } from '../transaction/coordinator/coordinator.ts';
 import { COMMON_KEYS, type AppEngine, type AppSettings, type AppStatus, type RunningApp } from './app.ts';
 import { closeSagas, drainApp } from './drain.ts';
@@ -52,7 +51,7 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
     status: () => appStatusOf(parts, state),
     close: () => {
       // If `close` is called from code that holds a lock, do not wait for that code: it may be awaiting `close`.
-      holdersOf(engine.store).exemptCaller();
+      internalsOf(engine.store).holders.exemptCaller();
       return lifetime.close(() => {
         state = 'draining';
         return close(parts).finally(() => (state = 'closed'));
@@ -90,9 +89,9 @@ function appStatusOf({ engine, coordinator, limiters }: AppParts, state: AppStat
   const { failed = null, problems: memberProblems = [] } = engine.member?.status() ?? {};
   if (state === 'closed') return { state, failed, problems: [] };
   const reasons = {
-    store: outageOf(engine.store).reason,
-    jobs: outageOf(engine.jobs.engine).reason,
-    streams: outageOf(engine.streams.engine).reason,
+    store: internalsOf(engine.store).outage.reason,
+    jobs: engine.jobs[INTERNALS].outage.reason,
+    streams: engine.streams[INTERNALS].outage.reason,
     sagas: coordinator?.status().storeProblem ?? null,
   };
   const problems = [

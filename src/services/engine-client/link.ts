@@ -7,7 +7,7 @@ import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
 import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
 import { checkNumber } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { reporter, type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { systemRandomId, systemRandom, systemClock } from '../../base/core/system.ts';
 import {
   checkSignal,
@@ -21,7 +21,7 @@ import {
 import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.ts';
 import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.ts';
 import { UnconfirmedError, throttleReports } from '../../io/client/errors.ts';
-import { outageOf, type Outage } from '../../io/client/outage.ts';
+import { Outage } from '../../io/client/outage.ts';
 
 /** The part of an engine that a {@link Link} uses. `caps.wakes` is true if the engine sends change notifications. */
 interface LinkedEngine {
@@ -79,6 +79,8 @@ export class Link<Engine extends LinkedEngine> {
   readonly random: () => number;
   /** @internal */
   readonly reporter: Reporter;
+  /** @internal */
+  readonly outage = new Outage();
   readonly timeoutMs: number;
   readonly pollMs: number;
   /**
@@ -92,7 +94,6 @@ export class Link<Engine extends LinkedEngine> {
   readonly #callsEnded = new AbortController();
   readonly #idPrefix: string;
   readonly #backgroundTimeout: AdaptiveTimeout;
-  readonly #outage: Outage;
   readonly #outageReports = new WeakMap<object, Report>();
   #idCount = 0;
   /** When the engine last answered. Tracked only while the link is closing. */
@@ -107,7 +108,6 @@ export class Link<Engine extends LinkedEngine> {
     this.#ownerName = owner;
     this.#lifetime = new Lifetime(owner);
     this.engine = engine;
-    this.#outage = outageOf(engine);
     this.clock = options.clock ?? systemClock;
     this.random = random ?? systemRandom;
     this.reporter = new Reporter({ onError: options.onError, log: options.log, clock: this.clock });
@@ -178,7 +178,7 @@ export class Link<Engine extends LinkedEngine> {
     const { clock, engine } = this;
     const answer = withTimeout({ clock, signal, what: engine.name, timeoutMs, letsProcessExit: true }, request);
     if (this.isClosing) answer.then(() => (this.#answeredAt = clock.now())).catch(() => {});
-    return this.#outage.observe(answer, signal);
+    return this.outage.observe(answer, signal);
   }
 
   /**
@@ -213,7 +213,7 @@ export class Link<Engine extends LinkedEngine> {
         ),
       );
     } catch (error) {
-      if (isQuorateError(error, 'timeout') && callerSignal?.aborted !== true) this.#outage.record(error);
+      if (isQuorateError(error, 'timeout') && callerSignal?.aborted !== true) this.outage.record(error);
       throw mayHaveHappened && error !== callerSignal?.reason ? withUnknownOutcome(error) : error;
     }
   }

@@ -6,8 +6,7 @@ import type { EngineTlsOptions } from '../../io/client/tls.ts';
 import { checkUrl } from '../../io/client/url.ts';
 import type { Connections } from '../../io/sql/table-access.ts';
 import { Database } from '../../io/sql/database.ts';
-import { poolListeners } from '../../io/sql/listen.ts';
-import { connectOnce, registerPool, type Connect } from '../../io/sql/pools.ts';
+import { poolStateOf, connectOnce, registerPool, type Connect } from '../../io/sql/pools.ts';
 import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.ts';
 import { readPostgresUrl } from '../../io/sql/postgres-url.ts';
 import { drainStatements } from '../../io/sql/pool-share.ts';
@@ -79,7 +78,7 @@ export function openConnections(
     return open(1);
   }, clock);
   const userHandle = {};
-  for (const pool of [client, userHandle]) poolListeners.set(pool, listener);
+  for (const pool of [client, userHandle]) poolStateOf(pool).listener = listener;
   return {
     database,
     forUser: registerPool(userHandle, database.through(forUser), userPool),

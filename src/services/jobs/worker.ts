@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { Histogram } from '../../base/core/histogram.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reporter, type Report, Reporter } from '../../base/core/report.ts';
+import { type Report, Reporter } from '../../base/core/report.ts';
 import {
   expectWork,
   holdProcess,

@@ -16,7 +16,7 @@ import type { Streams } from '../../stream/streams.ts';
 import { replicatedTransactions } from '../../transaction/store/replicated.ts';
 import type { transactionState } from '../../transaction/store/state.ts';
 import type { TransactionStore } from '../../transaction/store/store.ts';
-import { wakeChannels } from '../../transaction/store/wakes.ts';
+import { setWakeChannel } from '../../transaction/store/wakes.ts';
 import { EmbeddedRateLimiter, type LimitsState } from './limits.ts';
 import { embeddedWakes, type wakesState } from './saga-wakes.ts';
 
@@ -66,7 +66,7 @@ export function createEmbeddedParts<State extends AnyState>(
   const sagas = partOf<typeof transactionState>('sagas');
   const transactions = replicatedTransactions(sagas.with({}));
   const wakes = sagas as unknown as PartClient<typeof wakesState>; // the part combines both states
-  wakeChannels.set(transactions, embeddedWakes(wakes, options.clock ?? systemClock, options.random ?? systemRandom));
+  setWakeChannel(transactions, embeddedWakes(wakes, options.clock ?? systemClock, options.random ?? systemRandom));
   return {
     state,
     jobs: new Jobs(

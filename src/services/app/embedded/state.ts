@@ -1,4 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import { checkClientSettings, type ClientSettings } from '../../../replication/state/client.ts';
 import { combineStates } from '../../../replication/state/combine.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
@@ -53,7 +54,7 @@ export function appState<State extends AnyState>(
       'made of the collections of quorate/state; or use openMember',
     );
   const parts = {
-    jobs: withAddJob(jobs, settings),
+    jobs: withAddJob(jobs, { clock: settings.clock, reporter: new Reporter({ log: options.log }) }),
     sagas: sagasState(shares.sagas),
     limits: limitsState(shares.limits),
   };

@@ -3,7 +3,7 @@
  * the app uses. On PostgreSQL the store is either that of `connectPostgres`, or the plain tables of `sqlStore`.
  */
 import { QuorateError } from '../../../base/core/errors.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
+import type { Warner } from '../../../base/core/report.ts';
 import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.ts';
 import { localBounds, type Database } from '../../../io/sql/database.ts';
 import { classifySqlError } from '../../../io/sql/errors.ts';
@@ -86,7 +86,7 @@ function keyTablesOf(prefix: string | undefined): Record<AppPartName, string> {
  *
  * @throws QuorateError with code `missing-table` if a part of the app is lost, or `invalid-option` if it is ambiguous
  */
-export async function prepareLayout(database: Database, naming: TableNaming, logging: LogOptions): Promise<Layout> {
+export async function prepareLayout(database: Database, naming: TableNaming, warner: Warner): Promise<Layout> {
   if (database.dialect !== 'postgres') {
     const schema = await database.connection((query) => findSchema(database, query, naming));
     return { schemaOf: () => schema, hasStoreSchema: false };
@@ -105,7 +105,7 @@ export async function prepareLayout(database: Database, naming: TableNaming, log
     });
     scan = await database.connection((query) => scanSchemas(query, naming));
   }
-  if (scan.warning !== undefined) warn(logging, 'unsafe-setting', scan.warning);
+  if (scan.warning !== undefined) warner.warn('unsafe-setting', scan.warning);
   return {
     schemaOf: (part) => scan.schemaOf(part).name,
     hasStoreSchema: scan.store === 'schema',

@@ -1,5 +1,6 @@
 import { INTERNALS } from '../../../base/core/copies.ts';
 import { checkNumber, pickOptions } from '../../../base/core/options.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import { withTimeout, Lifetime } from '../../../base/waiting/index.ts';
 import { borrowConnections, engineError, type Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
@@ -71,7 +72,7 @@ function openParts(pool: Connections, naming: TableNaming, options: AppOptions):
   const storeOptions = pickOptions(options, `${COMMON_KEYS} callTimeoutMs pollMs`);
   const timeout = { clock: database.clock, timeoutMs: options.timeoutMs ?? 30_000, what: 'the database' };
   return withTimeout(timeout, async () => {
-    const { schemaOf, hasStoreSchema, markComplete } = await prepareLayout(database, naming, options);
+    const { schemaOf, hasStoreSchema, markComplete } = await prepareLayout(database, naming, new Reporter(options));
     const poolFor = (part: AppPartName): Connections => ({ ...pool, schema: schemaOf(part), log: options.log });
     const tableOf = (part: AppPartName): string => qualifierIn(database.dialect, schemaOf(part)) + tables[part];
     const jobs = new SqlJobs(poolFor('jobs'), { ...engineOptions, prefix: tables.jobs });

@@ -92,7 +92,7 @@ function openShared(first: Handle, open: (file: string) => Handle, settings: Dat
   const problem = `${wal} was deleted while the app had it open, as a second SQLite driver in this process does`;
   const reopen = (): void => {
     const remedy = 'two drivers can corrupt the file, so pass your own handle: openApp(sqliteDatabase(handle))';
-    database.warnOnce(wal, 'unsafe-setting', () => `${problem}; ${remedy}`);
+    database.warner.warnOnce('unsafe-setting', wal, () => `${problem}; ${remedy}`);
     if (inodeOf(wal) === undefined) closeAll(); // if a new WAL file exists, closing the old handles would delete it
     // No file has this inode, so if reopening fails, `isStale` stays true and the next call tries again.
     current.walInode = -1n;

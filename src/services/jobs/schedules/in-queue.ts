@@ -7,7 +7,6 @@ import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
-import { reporter } from '../../../base/core/report.ts';
 import type { WarningCode } from '../../../base/core/warning-codes.ts';
 import { checkSignal, Lifetime } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';

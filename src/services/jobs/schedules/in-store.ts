@@ -8,12 +8,13 @@ import { checkOptionKeys } from '../../../base/core/options.ts';
 import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
-import { warn } from '../../../base/core/report.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import { systemRandom } from '../../../base/core/system.ts';
+import type { WarningCode } from '../../../base/core/warning-codes.ts';
 import { checkSignal, onAbort, withTimeout } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { logOf, randomOf, createStoreReporter } from '../../coordination/background.ts';
-import { closingOf } from '../../coordination/drain.ts';
+import { createStoreReporter } from '../../coordination/background.ts';
+import { internalsOf } from '../../coordination/internals.ts';
 import type { CoordinationStore } from '../../coordination/store.ts';
 import { retryCall, signalOf } from '../../coordination/waits.ts';
 import { checkName } from '../../engine-client/strings.ts';
@@ -84,7 +85,8 @@ export async function openSchedule<Input = undefined>(
   checkOptionKeys('openSchedule', options, `${RUN_KEYS} signal`);
   refuseUnknownKeys('a schedule', definition, DEFINITION_KEYS);
   const [{ clock }, key] = [store, keyOf(checkName('the name of the schedule', name))];
-  const logging = { log: options.log ?? logOf(store) };
+  const { log, random = systemRandom, closed } = internalsOf(store);
+  const warner = new Reporter({ log: options.log ?? log });
   const checked = checkDefinition(definition);
   checkStorable(`the input of the schedule ${name}`, definition.input);
   if (checked.runBy !== undefined)
@@ -94,7 +96,7 @@ export async function openSchedule<Input = undefined>(
     for (;;) {
       const entry = await store.get(key, { signal });
       const { record, warning } = redefine(name, entry?.text ?? null, checked, Math.floor(clock.wall()));
-      if (warning !== undefined) warn(logging, warning.code, warning.message);
+      if (warning !== undefined) warner.warn(warning.code as WarningCode, warning.message);
       if (
         record === undefined ||
         (await write(putRecord(store, key, record, { ifRevision: entry?.revision ?? 0n, signal })))
@@ -112,23 +114,23 @@ export async function openSchedule<Input = undefined>(
     definition: checked,
     startedAt,
     clock,
-    random: randomOf(store) ?? systemRandom,
+    random,
     report: createStoreReporter(store, options, `the schedule ${name} needs attention`),
     read: (signal) => readSnapshot(store, key, runs, signal),
     onRecord: (record) => runs.runOpenSlots(record),
     onEnd: () => (unwatch(), void runs.close()),
   });
-  const unwatch = onAbort(closingOf(store).closed.signal, () => void loop.close());
+  const unwatch = onAbort(closed.signal, () => void loop.close());
   const close = async (): Promise<void> => void (await Promise.all([loop.close(), runs.close()]));
   return {
     name,
     status: () => statusOf(loop, runs),
     async info(callOptions) {
-      const entry = await store.get(key, { signal: signalOf('info', callOptions, logging) });
+      const entry = await store.get(key, { signal: signalOf('info', callOptions, warner) });
       return entry && scheduleInfoOf(name, entry.text, Math.floor(clock.wall()));
     },
     async remove(callOptions) {
-      const existed = await store.delete(key, { signal: signalOf('remove', callOptions, logging) });
+      const existed = await store.delete(key, { signal: signalOf('remove', callOptions, warner) });
       await close();
       return existed;
     },

@@ -8,7 +8,7 @@ import { Attempt, checkMaxStuck, drain, Runner } from '../../../base/waiting/run
 import { addWork } from '../../../base/waiting/work.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import { createStoreReporter } from '../../coordination/background.ts';
-import { holdersOf } from '../../coordination/drain.ts';
+import { internalsOf } from '../../coordination/internals.ts';
 import type { Grant } from '../../coordination/recipes/grant.ts';
 import { Mutex } from '../../coordination/recipes/mutex.ts';
 import type { OwnerOptions } from '../../coordination/recipes/queue.ts';
@@ -232,7 +232,7 @@ export class SlotRuns {
     };
     const run = new Attempt();
     const slotRun = run.addSignalTo({ slot, input, attempt, token: grant.token });
-    const handle = (): Promise<unknown> => holdersOf(this.#store).runHandler(() => this.#handler(slotRun));
+    const handle = (): Promise<unknown> => internalsOf(this.#store).holders.runHandler(() => this.#handler(slotRun));
     grant.requireHeld();
     if (this.#draining.signal.aborted) return false;
     this.#running++;

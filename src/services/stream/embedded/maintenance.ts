@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { reporter, Reporter, type Warner } from '../../../base/core/report.ts';
+import { Reporter, type Warner } from '../../../base/core/report.ts';
 import { sleepInBackground } from '../../../base/waiting/index.ts';
 import { isWorthRepeating } from '../../../replication/sessions/retrying-call.ts';
 import type { StreamsRequest } from './protocol.ts';

@@ -3,8 +3,10 @@
  * both, the field `$stream` names the operation.
  */
 import { messagePackCodec } from '../../../base/codec/messagepack.ts';
-import { isBytes, joinBytes } from '../../../base/core/bytes.ts';
+import { joinBytes } from '../../../base/core/bytes.ts';
 import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { bool, bytes, count, nullable, optional, text, type Parse } from '../../../base/core/fields.ts';
+import { isCount } from '../../../base/core/parsing.ts';
 import type { WithPayloadLimit } from '../../../replication/state/client.ts';
 import { MAX_PARTITIONS, type StreamDefinition } from '../engine.ts';
 import type { Refusal } from '../errors.ts';
@@ -113,36 +115,33 @@ export type StreamUpdate = { readonly index: number; readonly partitions: readon
 /** How long a watch waits on the leader, in milliseconds. */
 export const WATCH_MS = 10_000;
 
-type Validator = (value: unknown) => boolean;
+/** Unlike `finite`, this accepts infinite values. */
+const numeric: Parse<number> = (value) => (typeof value === 'number' && !Number.isNaN(value) ? value : undefined);
+const limit = /* @__PURE__ */ optional(/* @__PURE__ */ nullable(numeric));
+const STREAM_FIELDS = { name: text, id: text };
+const PARTITION_FIELDS = { ...STREAM_FIELDS, partition: count };
 
-const isString: Validator = (value) => typeof value === 'string';
-const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && (value as number) >= 0;
-const isNumber: Validator = (value) => typeof value === 'number' && !Number.isNaN(value);
-const isLimit: Validator = (value) => value === undefined || value === null || isNumber(value);
-const STREAM_FIELDS = { name: isString, id: isString };
-const PARTITION_FIELDS = { ...STREAM_FIELDS, partition: isCount };
-
-const FIELDS: Readonly<Record<StreamsRequest['$stream'], Readonly<Record<string, Validator>>>> = {
+const FIELDS: Readonly<Record<StreamsRequest['$stream'], Readonly<Record<string, Parse<unknown>>>>> = {
   open: {
     ...STREAM_FIELDS,
-    partitions: (value) => isCount(value) && value >= 1 && value <= MAX_PARTITIONS,
-    hash: isString,
-    versioned: (value) => typeof value === 'boolean',
-    maxBytes: isLimit,
-    maxAgeMs: isLimit,
+    partitions: (value) => (isCount(value) && value >= 1 && value <= MAX_PARTITIONS ? value : undefined),
+    hash: text,
+    versioned: bool,
+    maxBytes: limit,
+    maxAgeMs: limit,
   },
-  append: { ...STREAM_FIELDS, appends: Array.isArray, records: isBytes },
-  erase: { ...PARTITION_FIELDS, key: isString },
+  append: { ...STREAM_FIELDS, appends: (value) => (Array.isArray(value) ? value : undefined), records: bytes },
+  erase: { ...PARTITION_FIELDS, key: text },
   delete: STREAM_FIELDS,
   list: {},
-  rekey: { madeFor: isString },
+  rekey: { madeFor: text },
   bounds: STREAM_FIELDS,
   sweep: STREAM_FIELDS,
-  read: { ...PARTITION_FIELDS, from: isCount, roomBytes: isLimit },
-  offsetAt: { ...PARTITION_FIELDS, time: isNumber },
-  readKey: { ...PARTITION_FIELDS, key: isString, afterVersion: isCount, roomBytes: isLimit },
-  trim: { ...PARTITION_FIELDS, before: isNumber },
-  watch: { ...STREAM_FIELDS, after: isCount },
+  read: { ...PARTITION_FIELDS, from: count, roomBytes: limit },
+  offsetAt: { ...PARTITION_FIELDS, time: numeric },
+  readKey: { ...PARTITION_FIELDS, key: text, afterVersion: count, roomBytes: limit },
+  trim: { ...PARTITION_FIELDS, before: numeric },
+  watch: { ...STREAM_FIELDS, after: count },
 };
 
 /** Whether a request body is a {@link StreamsRequest}, as opposed to a request for the consumer group store. */
@@ -157,7 +156,7 @@ export function parseRequest(body: unknown): StreamsRequest {
   if (!Object.hasOwn(FIELDS, type))
     throw new MalformedError('the type of the request is unknown; if the client is newer, upgrade the members');
   for (const field in FIELDS[type])
-    if (!FIELDS[type][field]!(request[field]))
+    if (FIELDS[type][field]!(request[field]) === undefined)
       throw new MalformedError(`${field} of a request to ${type} is not valid`);
   if (request.$stream === 'append') checkAppend(request.appends, request.records);
   return request;
@@ -165,12 +164,13 @@ export function parseRequest(body: unknown): StreamsRequest {
 
 function checkAppend(appends: readonly number[], bytes: Uint8Array): void {
   const records = locateRecords(bytes);
-  let count = 0;
+  let total = 0;
   for (let index = 0; index < appends.length; index += 3) {
     const size = appends[index + 2];
-    count += isCount(appends[index]) && isNumber(appends[index + 1]) && isCount(size) && size > 0 ? size : NaN;
+    total +=
+      isCount(appends[index]) && numeric(appends[index + 1]) !== undefined && isCount(size) && size > 0 ? size : NaN;
   }
-  if (count !== records.length || !records.every((record) => isIntact(bytes, record)))
+  if (total !== records.length || !records.every((record) => isIntact(bytes, record)))
     throw new MalformedError('the records of an append are damaged, or their count is wrong');
 }
 

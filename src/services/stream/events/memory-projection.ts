@@ -1,7 +1,7 @@
 import { ClosedError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { checkSync } from '../../../base/core/callback-results.ts';
-import { reporter, type Report, type ReportOptions, type Warner } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, type Warner } from '../../../base/core/report.ts';
 import type { StandardSchema } from '../../../base/core/standard-schema.ts';
 import { checkSignal, unlessAborted, withAnySignal } from '../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';

@@ -3,9 +3,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { checkHandler } from '../../../base/core/callback-results.ts';
 import { asOneCall } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter } from '../../../base/core/report.ts';
 import { checkSignal, retryForever, WakeablePause, withAnySignal } from '../../../base/waiting/index.ts';
-import { outageOf } from '../../../io/client/outage.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { signalOf } from '../../coordination/waits.ts';
@@ -164,7 +162,7 @@ export class Projection<Written = unknown, Event = Written> {
       throw new InvalidOptionError('database', undefined, 'given to run too, since the projection has one');
     const { link } = this.#log;
     const { clock, random } = link;
-    const reporter = link.reporter.inherit(options as ReportOptions);
+    const reporter = link.reporter.inherit(options);
     const report = reporter.failures(`the projection ${group} could not be marked as ready; retrying`);
     const { ready, latest } = await this.#markBehindIfOvertaken(version, checkSignal(signal));
     const rules = { ...rest, from: 'start', whenTrimmed: 'stop' } as const;
@@ -208,7 +206,7 @@ export class Projection<Written = unknown, Event = Written> {
       await withAnySignal([signal, closing.signal], (combined) =>
         link.attempt(combined, check, RESTORE_CHECK_MS),
       ).catch(() => null);
-    const status = (): ProjectorStatus => projectorStatusOf(consumer, [outageOf(link.engine).reason, markProblem]);
+    const status = (): ProjectorStatus => projectorStatusOf(consumer, [link.outage.reason, markProblem]);
     return { consumer, status, close, [Symbol.asyncDispose]: close };
   }
 

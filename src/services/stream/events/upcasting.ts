@@ -1,5 +1,4 @@
 import { describeValue, QuorateError } from '../../../base/core/errors.ts';
-import { checkRecord } from '../../../base/core/options.ts';
 import { isGenerator } from '../../../base/core/callback-results.ts';
 import { isNativePromise } from '../../../base/core/realms.ts';
 import { checkSchema, type SchemaResult, type StandardSchema } from '../../../base/core/standard-schema.ts';
@@ -35,9 +34,7 @@ export function upcasting<Event extends VersionedEvent, Written = Event>(
   upcasters: NoInfer<Upcasters<Event>>,
   schema?: StandardSchema<unknown, Event>,
 ): StandardSchema<Written, Event> {
-  const entries = checkRecord<Step[]>('upcasters', upcasters as never, 'an object with a list for each type');
-  const stepsOf = (type: string, steps: Step[]): Step[] => [...steps];
-  const byType = new Map(entries.map(([type, steps]) => [type, stepsOf(type, steps)]));
+  const byType = new Map(Object.entries(upcasters as Readonly<Record<string, readonly Step[]>>));
   if (schema !== undefined) checkSchema('schema', schema);
   const validate = (value: unknown): SchemaResult<Event> | Promise<SchemaResult<Event>> => {
     const { type, schemaVersion = 1 } = Object(value) as VersionedEvent;

@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, type Report } from '../../../base/core/report.ts';
+import { type Report } from '../../../base/core/report.ts';
 import {
   holdProcess,
   linkAbort,
@@ -167,7 +167,7 @@ export class Consumer implements AsyncDisposable {
         kind: 'handlers',
         owner: link.engine,
         measured: { part: this, labels: [stream, group] },
-        isBusy: () => this.#processor.counts.running > 0,
+        isBusy: () => this.#processor.slots.used > 0,
         drain: () => this.#suspend(),
         resume: () => {
           if (this.#memberships.size > 0 || this.#lifetime.isClosed || link.isClosing) return;
@@ -188,7 +188,7 @@ export class Consumer implements AsyncDisposable {
     });
     const hasClosed = this.#lifetime.isClosed && this.#memberships.size === 0;
     return {
-      ...{ stream, group, ...this.#processor.counts },
+      ...{ stream, group, running: this.#processor.slots.used, ...this.#processor.counts },
       state: hasClosed ? 'closed' : this.#draining.signal.aborted ? 'draining' : 'consuming',
       partitions: partitions.sort((a, b) => a.partition - b.partition),
       problems: [...this.#problems.values()],

@@ -1,5 +1,4 @@
-import { LinkedMap } from '../../../base/collections/linked-map.ts';
-import { unlessAborted } from '../../../base/waiting/index.ts';
+import { Slots } from '../../../base/waiting/index.ts';
 import { MAX_PAGE_BYTES, type StoredRecord } from '../engine.ts';
 
 /** A consumer's limits on concurrent page reads, and on the approximate memory of its unfinished pages. */
@@ -15,8 +14,7 @@ const RECORD_OVERHEAD_BYTES = 1024;
  */
 export class ReadLimiter {
   readonly #isBusy: () => boolean;
-  readonly #queue = new LinkedMap<PromiseWithResolvers<void>, PromiseWithResolvers<void>>();
-  #activeReads = 0;
+  readonly #reads = new Slots(MAX_READS);
   #pendingBytes = 0;
 
   /** @param isBusy - whether records wait for a handler, or to become dead letters. Call `admit` when that ends. */
@@ -26,15 +24,13 @@ export class ReadLimiter {
 
   /** Calls `read` once there is capacity. @throws the error of `read`; the signal's abort reason */
   async schedule<Page>(signal: AbortSignal, read: () => Promise<Page>): Promise<Page> {
-    const permit = Promise.withResolvers<void>();
-    this.#queue.set(permit, permit);
     this.admit();
+    await this.#reads.acquire(signal);
     try {
-      await unlessAborted(permit.promise, signal);
       return await read();
     } finally {
-      if (!this.#queue.delete(permit)) this.#activeReads--;
-      this.admit();
+      this.admit(); // before the release, which would admit a read under the former limit
+      this.#reads.release();
     }
   }
 
@@ -47,16 +43,7 @@ export class ReadLimiter {
 
   /** Starts as many queued reads as the limits allow. */
   admit(): void {
-    while (
-      this.#queue.size > 0 &&
-      this.#activeReads < MAX_READS &&
-      (this.#pendingBytes < MAX_PENDING_BYTES || !this.#isBusy())
-    ) {
-      const permit = this.#queue.first!;
-      this.#queue.delete(permit);
-      this.#activeReads++;
-      permit.resolve();
-    }
+    this.#reads.resize(this.#pendingBytes < MAX_PENDING_BYTES || !this.#isBusy() ? MAX_READS : 0);
   }
 }
 

@@ -1,9 +1,8 @@
 import { evictOldest } from '../../../base/collections/evict.ts';
-import { LinkedMap } from '../../../base/collections/linked-map.ts';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { causesOf } from '../../../base/core/reason.ts';
 import type { Report, Warner } from '../../../base/core/report.ts';
-import { unlessAborted, observeRetry } from '../../../base/waiting/index.ts';
+import { unlessAborted, observeRetry, Slots } from '../../../base/waiting/index.ts';
 import type { Runner } from '../../../base/waiting/runner.ts';
 import { decideRetry } from '../../../base/waiting/retry-decision.ts';
 import { trace } from '../../../io/requests/traced.ts';
@@ -63,30 +62,28 @@ interface StuckOptions {
 
 /** Runs the handler for all partitions of a consumer. Owns the concurrency slots, the retry policy and the counters. */
 export class RecordProcessor {
-  readonly counts = { running: 0, handled: 0, retried: 0, dead: 0 };
+  readonly counts = { handled: 0, retried: 0, dead: 0 };
   readonly parts: ProcessorParts;
-  readonly readLimiter = new ReadLimiter(() => this.#slotQueue.size + this.#pendingDeadLetters > 0);
-  /** The FIFO queue of callers that wait for a slot. */
-  readonly #slotQueue = new LinkedMap<() => void, () => void>();
+  readonly readLimiter = new ReadLimiter(() => this.slots.waiting + this.#pendingDeadLetters > 0);
+  /** One slot for each handler that may run. */
+  readonly slots: Slots;
   /** The letters whose append has failed, by id. An engine without deduplication recognizes a retry by the object. */
   readonly #unconfirmedLetters = new Map<string, NewRecord>();
   #pendingDeadLetters = 0;
 
   constructor(parts: ProcessorParts) {
     this.parts = parts;
+    this.slots = new Slots(parts.rules.concurrency);
   }
 
   /** Runs `work` in one of the `concurrency` slots. `work` may call `release` to free the slot early. */
   async withSlot<Result>(work: (release: () => void) => Promise<Result>): Promise<Result> {
-    if (this.counts.running < this.parts.rules.concurrency) this.counts.running++;
-    else await new Promise<void>((resolve) => this.#slotQueue.set(resolve, resolve));
+    if (!this.slots.tryAcquire()) await this.slots.acquire();
     let hasSlot = true;
     const release = (): void => {
       if (!hasSlot) return;
       hasSlot = false;
-      const next = this.#slotQueue.first;
-      if (next === undefined) this.counts.running--;
-      else if (this.#slotQueue.delete(next)) next();
+      this.slots.release();
       this.readLimiter.admit();
     };
     try {
