@@ -27,7 +27,10 @@ export interface AppParts {
 }
 
 /** The parts of an app, for inspection and metrics; `undefined` for any other object. */
-export const partsOf = (app: object): AppParts | undefined => (app as { readonly [INTERNALS]?: AppParts })[INTERNALS];
+export function partsOf(app: object): AppParts | undefined {
+  const parts = (app as { readonly [INTERNALS]?: Partial<AppParts> })[INTERNALS];
+  return parts?.limiters && (parts as AppParts);
+}
 
 /** Creates an app from the parts of an engine. @throws InvalidOptionError */
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): RunningApp<State> {
