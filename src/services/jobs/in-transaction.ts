@@ -3,6 +3,7 @@ import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
+import { requireQuery } from '../engine-client/query.ts';
 import { outcomeOfResult } from './attempt-result.ts';
 import { countChanged } from './batches.ts';
 import type { CancelMode } from './engine.ts';
@@ -29,6 +30,7 @@ export interface CompleteJobOptions<Result = unknown> extends CallOptions {
 
 /** Validates the option `query`. `isSupported` says whether the engine can do `action` in a transaction. */
 export function checkQuery({ engine }: JobsLink, query: DriverQuery, action: string, isSupported: boolean): void {
+  requireQuery(query);
   if (isSupported) return;
   const expected = `left out, since ${engine.name} cannot ${action} jobs in your transaction`;
   throw new InvalidOptionError('query', query, expected);

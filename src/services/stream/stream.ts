@@ -9,6 +9,7 @@ import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { DriverQuery } from '../../io/sql/query.ts';
 import { stoppable } from '../coordination/recipes/stoppable.ts';
 import { signalOf } from '../coordination/waits.ts';
+import { requireQuery } from '../engine-client/query.ts';
 import type { Appender, AppendResult } from './appender.ts';
 import { flattenBatches } from './each-of.ts';
 import { DEDUPE_WINDOW_MS, type Bounds, type StreamInfo } from './engine.ts';
@@ -177,7 +178,7 @@ export class Stream<Input = unknown, Data = Input> {
       for (const [index, { id }] of drafts.entries())
         if (id !== undefined)
           Object.assign(records[index]!, { [USER_ID_MARKER]: dropsLateDuplicates ? id : undefined });
-    const query = options !== undefined && 'query' in options ? options.query : undefined;
+    const query = options !== undefined && 'query' in options ? requireQuery(options.query) : undefined;
     const validation =
       schema && Promise.all(records.map((record) => parseData(schema, format.decode(record).data, 'a record')));
     validation?.catch(() => null); // the append rejects with this error, unless it fails earlier

@@ -5,7 +5,7 @@ import { isQuorateError, QuorateError, type ErrorCode } from '../../../src/entri
 
 const src = new URL('../../../src/', import.meta.url);
 const sources = readdirSync(src, { recursive: true, encoding: 'utf8' })
-  .filter((file) => file.endsWith('.ts') && !/error-(table|meaning)\.ts$/.test(file))
+  .filter((file) => file.endsWith('.ts') && !/(error-(table|meaning)|warning-codes)\.ts$/.test(file))
   .map((file) => readFileSync(new URL(file, src), 'utf8'))
   .join('\n');
 

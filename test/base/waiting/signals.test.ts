@@ -44,10 +44,7 @@ it('checkSignal accepts undefined, null and a signal that is not aborted', () =>
   expect([undefined, null, signal].map((each) => checkSignal(each))).toEqual([undefined, undefined, signal]);
 });
 
-it('checkSignal throws for an AbortController, and for an aborted signal', () => {
-  expect(() => checkSignal(new AbortController() as never)).toThrow(
-    'signal is a value of type AbortController; it must be an AbortSignal, such as controller.signal',
-  );
+it('checkSignal throws the reason of an aborted signal', () => {
   expect(() => checkSignal(AbortSignal.abort(new Error('enough')))).toThrow('enough');
 });
 

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { processWarner, Reporter } from '../../../src/base/core/report.ts';
 import { Database } from '../../../src/io/sql/database.ts';
 import {
   findSchema,
@@ -48,7 +49,13 @@ function setUp(initial: Catalog, naming: Partial<TableNaming> = {}) {
     return [];
   };
   const database = new Database({ dialect: 'postgres', connect: () => ({ query, release() {} }) });
-  return { catalog, log, onLock, database, prepare: () => prepareLayout(database, { ...NAMING, ...naming }, { log }) };
+  return {
+    catalog,
+    log,
+    onLock,
+    database,
+    prepare: () => prepareLayout(database, { ...NAMING, ...naming }, new Reporter({ log })),
+  };
 }
 
 type Case<Result> = [condition: string, result: Result, catalog: Catalog, naming?: Partial<TableNaming>];
@@ -151,7 +158,7 @@ it.each([
   ['sqlite', 'named', undefined],
 ] as const)('an app on %s with the schema option %s uses the schema %s', async (dialect, schema, expected) => {
   const database = new Database({ dialect, connect: () => ({ query: () => [{ name: 'current' }], release() {} }) });
-  const { schemaOf, hasStoreSchema } = await prepareLayout(database, { ...NAMING, schema }, {});
+  const { schemaOf, hasStoreSchema } = await prepareLayout(database, { ...NAMING, schema }, processWarner);
   expect([schemaOf('jobs'), hasStoreSchema]).toEqual([expected, false]);
 });
 

@@ -42,7 +42,9 @@ it('an engine call aborts each unanswered attempt, and fails at its overall time
 it('a client logs an outage once a minute, but does not throttle other failures or `onError`', async () => {
   const { clock, link } = open();
   const [log, onError] = [vi.fn(), vi.fn()];
-  const reports = [{ log }, { log }, { log, onError }].map((options) => link.reporter(options, 'a part failed'));
+  const reports = [{ log }, { log }, { log, onError }].map((options) =>
+    link.engineFailures('a part failed', link.reporter.inherit(options)),
+  );
   for (const code of ['unavailable', 'timeout', 'database-unavailable', 'unauthorized'] as const) {
     for (const report of reports) report(new QuorateError(code, code));
     await clock.run(30_000);
@@ -145,6 +147,6 @@ it('a component inherits `onError` from its client unless it has its own `log`',
 it("an outage is logged to each component's own `log`", () => {
   const { link } = open();
   const logs = [vi.fn(), vi.fn()];
-  for (const log of logs) link.reporter({ log }, 'a part failed')(unavailable('failed'));
+  for (const log of logs) link.engineFailures('a part failed', link.reporter.inherit({ log }))(unavailable('failed'));
   expect(logs.map((log) => log.mock.calls.length)).toEqual([1, 1]);
 });

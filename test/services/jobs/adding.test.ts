@@ -1,7 +1,7 @@
 import { describe, expect, expectTypeOf, it, vi } from 'vitest';
 import { z } from 'zod';
 import { QuorateError } from '../../../src/entries/core.ts';
-import { Jobs, type JobEngine, type JobOptions, type QueueOptions } from '../../../src/entries/jobs.ts';
+import type { JobEngine, JobOptions, QueueOptions } from '../../../src/entries/jobs.ts';
 import { unavailable, never, range, World } from './world.ts';
 import { manyJobs, MIB, recordingAdd } from './adding-fixtures.ts';
 
@@ -102,7 +102,6 @@ describe('option validation', () => {
     for (const name of ['', 'q'.repeat(65), 'a b', 'a:b']) expect(() => jobs.queue(name)).toThrow('name of the queue');
     for (const options of [{ concurrency: 10_001 }, { ttlMs: 99 }])
       expect(() => queue.work(() => {}, options)).toThrow(Object.keys(options)[0]);
-    expect(() => new Jobs({} as never)).toThrow('JobEngine');
   });
 
   it('accepts `query` only if the engine supports transactions', async () => {

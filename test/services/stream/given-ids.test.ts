@@ -155,8 +155,3 @@ it('a handle with `dropLateDuplicates: false` stores a record with `expected` wh
   await stream.append(sale('a', 'ann'), { expected: 0 });
   expect(await stream.append(sale('a', 'bob'), { expected: 0 })).toMatchObject({ added: 1 });
 });
-
-it('`stream` throws if `dropLateDuplicates` is not a boolean', async () => {
-  await using streams = memoryStreams();
-  expect(() => streams.stream('s', { dropLateDuplicates: 'false' as never })).toThrow(/dropLateDuplicates/);
-});

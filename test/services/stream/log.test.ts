@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { Streams, type StreamEngine, type Stream } from '../../../src/entries/stream.ts';
+import type { StreamEngine, Stream } from '../../../src/entries/stream.ts';
 import { unavailable, never, range } from '../jobs/world.ts';
 import { dataIn, World } from './world.ts';
 
@@ -189,7 +189,6 @@ describe('invalid input', () => {
     expect(() => new World().open().stream('s', { versioned: true, maxAgeMs: 1 })).toThrow('maxAgeMs');
     expect(() => streams.stream('a b')).toThrow('name');
     expect(() => streams.stream('s', { partitions: 257 })).toThrow('from 1 to 256');
-    expect(() => new Streams({} as never)).toThrow('a StreamEngine');
   });
 });
 

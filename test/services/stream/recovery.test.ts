@@ -326,7 +326,7 @@ describe('a record that crashes its process', () => {
   function open(metadata: CommitMetadata) {
     const { clock } = new World();
     const save = vi.fn(async () => {});
-    const crashes = new CrashDetector({ clock } as never, metadata, save);
+    const crashes = new CrashDetector({ clock, lastSuspectAttempt: Promise.resolve() } as never, metadata, save);
     const begin = (ageMs: number) => crashes.begin({ records: [{ time: clock.wall() - ageMs }], end: 9 } as never);
     return { clock, save, crashes, begin };
   }
@@ -535,7 +535,11 @@ it.each([false, true])('the crash limit does not apply to ordinary failures (dat
 
 it('the search for a record that crashes its process ends after 30 s, even if the offset is unchanged', async () => {
   const { clock } = new World();
-  const crashes = new CrashDetector({ clock } as never, { crashes: 2 }, async () => {});
+  const crashes = new CrashDetector(
+    { clock, lastSuspectAttempt: Promise.resolve() } as never,
+    { crashes: 2 },
+    async () => {},
+  );
   crashes.advance(0);
   await crashes.begin({ records: [{ time: 0 }], end: 9 } as never);
   expect(crashes.isSuspect(5)).toBe(true);

@@ -8,6 +8,7 @@ import { backOffMs, checkSignal, KeyedMutex, sleep, withTimeout } from '../../..
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import type { DriverQuery } from '../../../io/sql/query.ts';
 import { signalOf } from '../../coordination/waits.ts';
+import { requireQuery } from '../../engine-client/query.ts';
 import { checkLabel } from '../../engine-client/strings.ts';
 import type { AppendResult } from '../appender.ts';
 import { DEDUPE_WINDOW_MS, type InTransaction } from '../engine.ts';
@@ -232,7 +233,7 @@ export class Aggregate<State, Command, Written, Event = Written> {
     if (!caps.transactions)
       throw new QuorateError('not-supported', `${name} cannot append in your transaction; leave out query`);
     // Bypass the per-key queue: the running command may be waiting for a lock that this transaction holds.
-    return { ...(await this.#execute({ ...call, query: options.query })), position: null };
+    return { ...(await this.#execute({ ...call, query: requireQuery(options.query) })), position: null };
   }
 
   /**

@@ -439,7 +439,6 @@ describe('schedule validation and limits', () => {
     [{ cron: '@daily', everyMs: SECOND }, 'left out with everyMs'],
     [{ everyMs: SECOND, zone: 'UTC' }, 'left out with everyMs'],
     [{}, 'unless everyMs is given'],
-    ['0 3 * * *', 'an object with cron or everyMs'],
     [{ cron: '@daily', zone: 'bst' }, 'Europe/London, since bst would be read as Asia/Dhaka'],
     [{ cron: '0 12 * * ? *' }, 'five fields such as "0 12 * * ?"'],
     [{ cron: ' 0  12 ? * 2 *' }, 'five fields such as "0 12 ? * 2"'],

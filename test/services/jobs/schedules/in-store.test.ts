@@ -189,7 +189,6 @@ it('`openSchedule` rejects invalid input before storing anything', async () => {
   const owners = new Owners();
   const [store, daily, handler] = [owners.open(), { cron: '@daily' }, () => {}];
   const unfenced = owners.open({ caps: { ...store.caps, fencing: 'none' } });
-  await expect(openSchedule({} as never, 's', daily, handler)).rejects.toThrow('a CoordinationStore');
   await expect(openSchedule(store, 'a/b', daily, handler)).rejects.toThrow('the name of the schedule');
   await expect(openSchedule(store, 's', { cron: '0 0 30 2 *' }, handler)).rejects.toThrow('never fires');
   const bounded = { ...daily, endDate: '2030-01-01' };

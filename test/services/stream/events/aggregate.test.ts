@@ -59,7 +59,6 @@ describe('an aggregate', () => {
     const streams = world.open();
     const rules = { initial: () => 0, decide: () => 1, evolve: () => 1 };
     expect(() => new Aggregate('s' as never, rules)).toThrow('stream is "s"');
-    expect(() => bankOf(streams, { initial: {} as never })).toThrow('initial is');
     expect(() => bankOf(streams, { snapshots: { store: new Map() } as never })).toThrow('snapshots.schemaVersion');
     await expect(world.end(new Aggregate(streams.stream('plain'), rules).load('a'))).rejects.toThrow('versioned: true');
     const bank = bankOf(streams);

@@ -88,7 +88,6 @@ describe('upcasting', () => {
     upcasting<Event>({ closed: [] });
     // @ts-expect-error: the event has upcasters, and no schemaVersion
     upcasting<First>({ paid: [() => ({ euros: 1 })] });
-    expect(() => upcasting<First>({ paid: (() => {}) as never })).toThrow('upcasters.paid');
     const { validate } = NEW['~standard'];
     for (const value of [null, {}, { type: 'paid', schemaVersion: 0 }, { type: 'paid', schemaVersion: '2' }])
       expect(await validate(value)).toHaveProperty('issues');

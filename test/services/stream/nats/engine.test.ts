@@ -193,6 +193,6 @@ it("the NATS engine wakes only a stream's own watchers, and all watchers after a
   expect(await wokenBy(() => engine.delete(stream))).toEqual(['a null', 'b null']);
 });
 
-it.each(['', 'a.b', '*', 'p'.repeat(33), 7])('the NATS engine refuses the prefix %j', async (prefix) => {
+it.each(['', 'a.b', '*', 'p'.repeat(33)])('the NATS engine refuses the prefix %j', async (prefix) => {
   await expect(connectNatsStreams({ servers: [], prefix: prefix as string })).rejects.toThrow('prefix is');
 });

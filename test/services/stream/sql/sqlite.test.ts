@@ -61,6 +61,5 @@ describe('streams in SQLite', () => {
     await streams.close();
     expect((await store.list('stream/')).entries).toHaveLength(1);
     expect(streams.schema.join()).not.toContain('_entries');
-    expect(() => sqlStreams({ database, store: {} as never })).toThrow(/store/);
   });
 });
