@@ -85,7 +85,7 @@ export class HybridClock {
   /** @throws InvalidOptionError */
   constructor(options: HybridClockOptions = {}) {
     const { clock = systemClock, maxOffsetMs = 500, after = MIN_TIMESTAMP, storeBound } = options;
-    this.#clock = clock ?? systemClock;
+    this.#clock = clock;
     this.#maxOffsetMs = checkNumber('maxOffsetMs', maxOffsetMs, { min: 1 });
     ({ ms: this.#ms, counter: this.#counter } = checkTimestamp('after', after));
     this.#storeBound = storeBound;

@@ -108,8 +108,7 @@ export class Maglev extends LaidOut {
   }
 
   #permutationOf(node: string): MaglevPermutation {
-    const permutation = this.#permutation(node, this.tableSize);
-    checkSync('permutation', permutation);
+    const permutation = checkSync('permutation', this.#permutation(node, this.tableSize));
     checkNumber(`offset of ${node}`, permutation.offset, { min: 0, max: this.tableSize - 1 });
     checkNumber(`skip of ${node}`, permutation.skip, { min: 1, max: this.tableSize - 1 });
     return permutation;

@@ -147,15 +147,15 @@ export function compareGpids(a: Gpid | string, b: Gpid | string): number {
  * @throws MalformedError for a string that is not a gpid
  */
 export function isRestartOf(newer: Gpid | string, older: Gpid | string): boolean {
-  newer = fieldsOf('newer', newer);
-  older = fieldsOf('older', older);
+  newer = fieldsOf(newer);
+  older = fieldsOf(older);
   return (
     newer.port !== 0 && newer.port === older.port && newer.ip === older.ip && newer.startTimeUs > older.startTimeUs
   );
 }
 
 /** The fields of a gpid that is given as an object or a string. */
-function fieldsOf(name: string, gpid: Gpid | string): Gpid {
+function fieldsOf(gpid: Gpid | string): Gpid {
   return typeof gpid === 'string' ? parseGpidFields(gpid) : gpid;
 }
 

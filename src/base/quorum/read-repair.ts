@@ -15,7 +15,7 @@ import {
   type QuorumOptions,
 } from './gather.ts';
 import { readWrite, type ReadWriteSystem } from './pairs.ts';
-import { checkSystem, isSystem, type QuorumSystem } from './system.ts';
+import type { QuorumSystem } from './system.ts';
 
 const ANY_NUMBER = { min: -Infinity, max: Infinity, integer: false };
 
@@ -154,13 +154,8 @@ function toPair({
   readonly systems?: ReadWriteSystem;
 }): ReadWriteSystem {
   if (systems === undefined && system !== undefined) {
-    return pairs.getOrInsertComputed(system, () => readWrite({ read: checkSystem('system', system), write: system }));
+    return pairs.getOrInsertComputed(system, () => readWrite({ read: system, write: system }));
   }
-  const allowed = 'a pair of systems from readWrite; to use one system for both, pass it as system instead';
-  const pair = systems!;
-  if (isSystem(pair))
-    throw new InvalidOptionError('systems.read', undefined, `a quorum system, and systems ${allowed}`);
-  checkSystem('systems.read', pair.read);
-  checkSystem('systems.write', pair.write);
-  return pair;
+  if (systems === undefined) throw new InvalidOptionError('systems', systems, 'set, unless you pass system');
+  return systems;
 }

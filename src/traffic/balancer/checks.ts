@@ -4,8 +4,6 @@ import { checkList } from '../../base/core/options.ts';
 import { isWeights } from '../../base/core/weighted-nodes.ts';
 import type { Balancer, NodesLike } from './balancer.ts';
 
-export { checkFunction } from '../../base/core/options.ts';
-
 /** The largest weight. Sums and products of weights stay finite below it. */
 export const MAX_WEIGHT = 1e150;
 

@@ -34,8 +34,7 @@ export class RoundRobin extends UncountedMembers {
   /** @throws InvalidOptionError */
   constructor(nodes: NodesLike = [], options: RoundRobinOptions = {}) {
     super();
-    const { random } = options;
-    this.#random = random && random;
+    this.#random = options.random;
     this.addAll(nodes);
   }
 

@@ -170,7 +170,6 @@ function resolveSettings(options: Partial<HealthChecksOptions>): Settings {
 
 /** Combines the options `check` and `isHealthy`. @throws InvalidOptionError */
 function combineChecks({ check, isHealthy }: Partial<HealthChecksOptions>): HealthCheck {
-  const allowed = 'a function such as httpCheck() of quorate/health/node, unless you pass isHealthy';
   if (isHealthy === undefined) return check!;
   return async (node, options) => {
     if (!(await isHealthy(node, options))) throw new QuorateError('health-check-failed', 'isHealthy returned false');

@@ -2,7 +2,7 @@
  * Passive health checking, as in Envoy: watches the results of real requests, and temporarily ejects servers that fail
  * much more often than the others.
  */
-import { checkNumber, checkOptionKeys, defaultUpTo } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo, checkBoolean } from '../../base/core/options.ts';
 import { isError } from '../../base/core/reason.ts';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
 import { systemNow } from '../../base/core/system.ts';
@@ -349,7 +349,7 @@ export class OutlierDetector {
 /** Reads the result of a request. Any other object would count as a failure, whatever it says. @throws InvalidOptionError */
 function readFailed(failed: unknown): boolean {
   if (typeof failed === 'boolean') return failed;
-  return isError(failed) || failed;
+  return isError(failed) || checkBoolean('failed', failed);
 }
 
 /** The counts of a server's requests in one interval. */

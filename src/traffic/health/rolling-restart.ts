@@ -71,8 +71,6 @@ export async function rollingRestart(
 ): Promise<void> {
   checkOptionKeys('rollingRestart', options, OPTION_KEYS);
   const names = checkList('nodes', nodes, 'names');
-  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const) Reflect.get(actions, name);
-  for (const name of ['inFlight', 'admit'] as const) Reflect.get(actions, name) ?? (() => {});
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'a list without duplicates');
   const runner = new RestartRunner(names, actions, options);
   await holdProcessUntil(options.clock ?? systemClock, restartAll(runner, names, options.signal));

@@ -6,7 +6,7 @@ import type { UnlessBuffer } from '../../base/codec/plain-type.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { shared } from '../../base/core/copies.ts';
 import { InvalidOptionError, type Outcome } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkRecord } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkRecord, checkBoolean } from '../../base/core/options.ts';
 import {
   checkSchema,
   describeIssues,
@@ -176,7 +176,7 @@ export function method(options: MethodOptions<AnySchema, AnySchema, StreamKind> 
   return Object.freeze({
     input: input === undefined ? NO_INPUT : checkSchema('input', input),
     output: output === undefined ? NO_OUTPUT : checkSchema('output', output),
-    idempotent,
+    idempotent: checkBoolean('idempotent', idempotent), // a truthy string would repeat calls that had an effect
     timeoutMs: timeoutMs === undefined ? undefined : checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
     stream,
   });

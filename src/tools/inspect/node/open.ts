@@ -59,7 +59,7 @@ export async function openInspection(
   parts: Parts | PartsOrEngines | Inspected,
   options: OpenInspectionOptions = {},
 ): Promise<OpenInspection> {
-  checkOptionKeys('openInspection', options, KEYS);
+  checkOptionKeys('openInspection', options as OpenInspectionOptions & InspectOptions, KEYS);
   const { host = '127.0.0.1', token } = options;
   const port = checkNumber('port', options.port ?? 0, { min: 0, max: 65_535 });
   if ((token === undefined || token === false) && !isLoopback(host)) {

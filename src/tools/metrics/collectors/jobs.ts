@@ -24,7 +24,7 @@ const STATES = ['waiting', 'running', 'done', 'dead'] as const;
  * @throws InvalidOptionError
  */
 export function jobMetrics(jobs: Pick<Jobs, 'engine'>, options: CountingOptions = {}): Collector<JobsReading> {
-  const engine = jobs.engine;
+  const { engine } = jobs;
   let counters = new Map<string, FailureCounter>();
   const count = async (signal: AbortSignal) => {
     const queues = await examineQueues(engine, signal);

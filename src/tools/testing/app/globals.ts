@@ -7,6 +7,7 @@ import timers from 'node:timers';
 import promises from 'node:timers/promises';
 import util from 'node:util';
 import type { Cancel } from '../../../base/core/clock.ts';
+import { checkFunction } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { createTemporalClock } from '../../../base/core/temporal-now.ts';
 import { virtualizeWork } from './virtualize.ts';
@@ -200,7 +201,7 @@ function replaceRandomness(): void {
     return fillBuffer(simProcess, ...args);
   });
   replace(nodeCrypto, 'randomFill', (simProcess, ...args) => {
-    const callback = args.pop() as PlatformFunction;
+    const callback = checkFunction('callback', args.pop() as PlatformFunction);
     return returnOrCallBack(simProcess, (nodeCrypto.randomFillSync as PlatformFunction)(...args), callback);
   });
   for (const object of [crypto, nodeCrypto])

@@ -1,6 +1,7 @@
 /** Implementations of the Node.js timer APIs that run on a simulated process's virtual clock. */
 import { AsyncResource } from 'node:async_hooks';
 import type { Cancel } from '../../../base/core/clock.ts';
+import { checkFunction } from '../../../base/core/options.ts';
 import { onAbort } from '../../../base/waiting/index.ts';
 import type { SimulatedProcess } from './process.ts';
 
@@ -32,6 +33,7 @@ export class VirtualTimer {
   #isClosed = false;
 
   constructor(simProcess: SimulatedProcess, ms: number, callback: () => void, args: unknown[] = [], repeats = false) {
+    checkFunction('callback', callback); // as Node.js does
     const fire = (): void => {
       if (repeats) this.refresh();
       else this.#end();

@@ -40,7 +40,7 @@ function checkModel<State, Action>(model: Model<State, Action>): void {
     throw new InvalidOptionError('initial', [], 'at least one state');
   checkSynchronous('next', next);
   if (symmetry === undefined) return;
-  const { size, permute } = symmetry as Partial<Record<string, unknown>>;
+  const { size, permute } = symmetry;
   checkNumber('symmetry.size', size, { min: 0 });
   checkSynchronous('symmetry.permute', permute);
 }

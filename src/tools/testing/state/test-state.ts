@@ -1,4 +1,3 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { memberHandle, type TestMember } from './handles.ts';
 import { MemberProcess } from './member-process.ts';
@@ -34,9 +33,7 @@ export async function openTestState<State extends AnyState>(
   definition: State,
   options: TestStateOptions = {},
 ): Promise<TestState<State>> {
-  const { members: membersOption } = options;
-  if (membersOption !== undefined)
-    throw new InvalidOptionError('members', membersOption, 'left out; use openTestCluster instead');
+use openTestCluster instead');
   const world = new World(checkSettings('openTestState', { ...options, members: 1 }));
   const { driver } = world;
   checkDefinition(definition);

@@ -105,7 +105,6 @@ export interface FailureRule {
 export function beginAttempts<Context>(
   balancer: object,
   context: Context,
-  send: Send<unknown>,
   options: Partial<AttemptRules> & FailureRule,
   defaultAttempts: number,
   mayBeDone?: AttemptRules['mayBeDone'],
@@ -115,7 +114,7 @@ export function beginAttempts<Context>(
   checkBalancer('balancer', balancer, 'pick');
   const budget = resolveBudget(balancer, clock, options.budget);
   const signal = checkSignal(options.signal);
-  const isFailure = options.isFailure && options.isFailure;
+  const { isFailure } = options;
   const isAnswer = isFailure ? (error: unknown) => !countsAsFailure(isFailure, error) : isCallersMistake;
   budget.deposit();
   const rules = { budget, maxAttempts, clock, signal, mayBeDone, isAnswer, defaults: defaultLimits(options) };

@@ -1,5 +1,4 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean } from '../../../base/core/options.ts';
 import type { Lease, PickView } from '../balancer.ts';
 import { pickNodeWithView } from '../pick-view.ts';
 import type { Group } from './group.ts';
@@ -42,7 +41,7 @@ export class Backups<Context = void> extends Grouped<boolean, Context> {
     const { make, isBackup, all = false } = options;
     super(make, options.waitWhenFull ?? true);
     this.#isBackup = isBackup;
-    this.#all = checkBoolean('all', all);
+    this.#all = all;
   }
 
   /**

@@ -104,11 +104,10 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
 
   /** Marks a server as healthy or unhealthy. Ignored for unknown servers. */
   setHealthy(node: string, healthy: boolean): void {
-    const isHealthy = healthy;
     for (const server of this.#serversNamed(node)) {
       const names = this.#unhealthy.get(server) ?? new Set();
-      const recovers = isHealthy && names.delete(node) && names.size === 0 && this.#unhealthy.delete(server);
-      if (!isHealthy) this.#unhealthy.set(server, names.add(node));
+      const recovers = healthy && names.delete(node) && names.size === 0 && this.#unhealthy.delete(server);
+      if (!healthy) this.#unhealthy.set(server, names.add(node));
       this.tell(server);
       if (recovers) this.#endEjection(server);
     }

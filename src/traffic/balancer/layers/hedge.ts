@@ -89,7 +89,7 @@ export async function hedged<Context, T>(
   const delayMs = checkNumber('delayMs', options.delayMs, { min: 0, integer: false });
   if (options.idempotent !== true)
     throw new InvalidOptionError('idempotent', options.idempotent, 'true, since a hedged request may run twice');
-  const tracker = beginAttempts(balancer, context, send, options, 2);
+  const tracker = beginAttempts(balancer, context, options, 2);
   // The tracker enforces `options.maxAttempts`.
   const plan = { delayMs, maxAttempts: Infinity, mayRetry: (error: unknown) => !isSameEverywhere(error) };
   const result = withReturnedFailures(send, (sendOrThrow) => new Hedge(tracker, { ...plan, send: sendOrThrow }).run());

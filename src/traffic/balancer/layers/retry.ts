@@ -5,13 +5,7 @@ import { warnOnce } from '../../../base/core/report.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
-import {
-  canRepeat,
-  checkRepeatRules,
-  isSafeToRepeat,
-  mayHaveBeenDone,
-  type RepeatRules,
-} from '../../resilience/calls/repeating.ts';
+import { canRepeat, isSafeToRepeat, mayHaveBeenDone, type RepeatRules } from '../../resilience/calls/repeating.ts';
 import type { RetryBudget } from '../../resilience/retry-budget.ts';
 import type { Balancer } from '../balancer.ts';
 import type { HttpRequest } from '../keys/http-request.ts';
@@ -111,13 +105,12 @@ export async function retrying<Context, T>(
 ): Promise<T> {
   const [context, send, options = {}] = withContext(args) as [Context, Send<T>, RetryOptions?];
   checkOptionKeys('retrying', options, OPTION_KEYS);
-  checkRepeatRules(options);
   const { onRetry } = options;
   const random = options.random ?? systemRandom;
   const backoffMs = checkNumber('backoffMs', options.backoffMs ?? 0, { min: 0, integer: false });
   const maxBackoffMs = options.maxBackoffMs ?? Math.max(1000, backoffMs);
   checkNumber('maxBackoffMs', maxBackoffMs, { min: 0, integer: false });
-  const tracker = beginAttempts(balancer, context, send, options, 3, (error) => mayHaveBeenDone(error, options));
+  const tracker = beginAttempts(balancer, context, options, 3, (error) => mayHaveBeenDone(error, options));
   const { clock, signal } = tracker.rules;
   const result = withReturnedFailures(send, (sendOrThrow) =>
     tracker.run({

@@ -150,7 +150,7 @@ export class FleetCache<Value> implements AsyncDisposable {
    * @throws QuorateError with code `channel-in-use` when another cache has this channel of the transport
    */
   constructor(options: FleetCacheOptions<Value>) {
-    const { transport, members, load, channelName = 'cache' } = options;
+    const { transport, members, channelName = 'cache' } = options;
     checkOptionKeys('FleetCache', options, `${CACHE_KEYS} transport members channelName hotTtlMs ownerTimeoutMs`);
     this.#report = reporter(options, 'a fleet cache could not load a value or reach a member');
     const onError = (error: unknown): void => {

@@ -79,7 +79,7 @@ export class Degradation implements Policy {
     }
     this.#features = new Map(features);
     this.#calmMs = checkNumber('calmMs', options.calmMs ?? 10_000, { min: 0, integer: false });
-    this.#onLevelChange = options.onLevelChange && options.onLevelChange;
+    this.#onLevelChange = options.onLevelChange;
     this.#clock = options.clock ?? systemClock;
   }
 

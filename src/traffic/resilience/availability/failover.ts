@@ -4,13 +4,7 @@ import { checkList, checkOptionKeys } from '../../../base/core/options.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.ts';
-import {
-  canRepeat,
-  checkRepeatRules,
-  isWorthRepeating,
-  mayHaveBeenDone,
-  type RepeatRules,
-} from '../calls/repeating.ts';
+import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../calls/repeating.ts';
 import { classifyResult, discard, returnedFailureOf } from '../http-answers.ts';
 import type { CallOptions } from '../policy.ts';
 import { breakerVerdictOf, isFinalError, isNotYet, type Verdict } from '../verdict.ts';
@@ -75,7 +69,7 @@ export class Failover {
   /** @throws InvalidOptionError */
   constructor(options: FailoverOptions) {
     checkOptionKeys('Failover', options, 'idempotent wasNotDone targets mode failback breaker onSwitch');
-    const { mode = 'standby', failback = 'automatic', onSwitch } = options;
+    const { mode = 'standby', failback = 'automatic' } = options;
     this.#targets = [...new Set(checkList('targets', options.targets, 'names'))];
     if (this.#targets.length === 0)
       throw new InvalidOptionError('targets', options.targets, 'a list of at least one name');
@@ -84,7 +78,6 @@ export class Failover {
       throw new InvalidOptionError('failback', failback, "'automatic' or 'manual'");
     this.#isStandby = mode === 'standby';
     this.#options = options;
-    checkRepeatRules(options);
     this.#breakers = this.#targets.map(() => new CircuitBreaker(options.breaker, judgeTarget));
   }
 

@@ -51,11 +51,6 @@ export function isWorthRepeating(error: unknown, rules: RepeatRules): boolean {
   return !isFinal || wasNotDone(rules, error);
 }
 
-/** Validates the rules, and returns them. @throws InvalidOptionError */
-export function checkRepeatRules(rules: RepeatRules): RepeatRules {
-  return rules;
-}
-
 function wasNotDone(rules: RepeatRules, error: unknown): boolean {
   return ignoreRejection(rules.wasNotDone?.(error)) === true;
 }

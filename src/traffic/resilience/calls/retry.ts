@@ -9,7 +9,7 @@ import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/w
 import { classifyResult, discard, requestedWaitOf, returnedFailureOf } from '../http-answers.ts';
 import { signalOf, type CallOptions, type Policy, type Task, type RefusedError } from '../policy.ts';
 import type { RetryBudget } from '../retry-budget.ts';
-import { canRepeat, checkRepeatRules, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.ts';
+import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.ts';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {
@@ -96,7 +96,7 @@ export class Retry implements Policy {
 
   /** @throws InvalidOptionError */
   constructor(options: RetryOptions = {}) {
-    this.#rules = checkRepeatRules(options);
+    this.#rules = options;
     checkOptionKeys('Retry', options, OPTION_KEYS);
     this.#clock = options.clock ?? systemClock;
     const maxAttempts = (this.#maxAttempts = options.maxAttempts ?? 3);

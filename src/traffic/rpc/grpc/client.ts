@@ -55,7 +55,7 @@ export class GrpcClient implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(options: GrpcClientOptions) {
-    const given = options.servers;
+    const { servers: given } = options;
     const servers = isRecord(given) ? Object.values(given) : given;
     checkOptionKeys('grpcClient', options, OPTION_KEYS);
     const { clock, random, balancer } = (this.#options = checkClientOptions(options, this));

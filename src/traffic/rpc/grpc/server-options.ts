@@ -1,6 +1,6 @@
 import type { HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkBoolean } from '../../../base/core/options.ts';
 import type { ReportOptions } from '../../../base/core/report.ts';
 import { checkListen } from '../../../io/transport/tcp/address.ts';
 import type { FetchHandler } from '../../http/node/fetch-listener.ts';
@@ -102,7 +102,7 @@ export function checkServerOptions(options: GrpcServerOptions): ServerSettings {
     tls: tls === undefined ? undefined : checkGrpcTls(tls, 'server'),
     http,
     ...checkSharedOptions(options, MAX_CALLS),
-    reflection: options.reflection ?? true,
+    reflection: checkBoolean('reflection', options.reflection ?? true),
     keepAliveMs: checkNumber('keepAliveMs', options.keepAliveMs ?? 60_000, TIMEOUT_RANGE),
     maxConnectionAgeMs: checkNumber('maxConnectionAgeMs', options.maxConnectionAgeMs ?? Infinity, TIMEOUT_RANGE),
     delayMs: checkNumber('delayMs', options.delayMs ?? 0, { min: 0, integer: false }),

@@ -1,4 +1,3 @@
-import { checkList } from '../../../base/core/options.ts';
 import {
   escapeBytes,
   fieldValue,
@@ -40,7 +39,7 @@ export function groupByContent<Group>(
   rules: Iterable<ContentRule<Group>>,
   fallback: Group,
 ): (request: HttpRequest) => Group {
-  const all = checkList('rules', rules, 'rules').map((rule) => rule);
+  const all = [...rules];
   const languages = all.flatMap(({ language }) => (language === undefined ? [] : [language.toLowerCase()]));
   const matchers = all.map((rule) => createMatchers(rule, languages));
   return (request) => {

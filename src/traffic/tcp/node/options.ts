@@ -147,7 +147,7 @@ export function parseName(option: string, server: unknown): string {
 }
 
 function resolveBalancer({ sticky, balancer }: TcpProxyOptions): TcpProxyOptions['balancer'] {
-  if (!(sticky ?? false))
+  if (!sticky)
     return balancer && checkEmpty('balancer', balancer, 'an empty balancer; list the servers in the option servers');
   if (balancer) throw new InvalidOptionError('balancer', balancer, 'left out with sticky, which picks by a hash');
   return undefined;
