@@ -24,7 +24,7 @@ export * as shards from '../../src/entries/shards.ts';
 export * as http from '../../src/entries/http.ts';
 export * as replicas from '../../src/entries/replicas.ts';
 export * as config from '../../src/entries/config.ts';
-export { NO_INPUT, NO_OUTPUT } from '../../src/traffic/rpc/contract.ts';
+export { isBareType, isNoInput, isNoOutput } from '../../src/traffic/rpc/contract.ts';
 export { systemClock } from '../../src/base/core/system.ts';
 export { holdProcess, processHolds } from '../../src/base/waiting/process-hold.ts';
 export { Heartbeats } from '../../src/entries/detector/heartbeats.ts';

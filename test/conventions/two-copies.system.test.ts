@@ -107,10 +107,14 @@ it("an app adds a job in a transaction of another copy's database, and obeys its
   await expect.poll(() => queue.counts()).toMatchObject({ dead: 1 });
 });
 
-it('the constants that drivers and RPC servers compare by identity are the same in both copies', () => {
+it('the constants that drivers compare by identity are the same in both copies', () => {
   expect(theirs.NOTHING).toBe(ours.NOTHING);
-  expect(theirs.NO_INPUT).toBe(ours.NO_INPUT);
-  expect(theirs.NO_OUTPUT).toBe(ours.NO_OUTPUT);
+});
+
+it('the schemas that check nothing are recognised by another copy', () => {
+  expect(theirs.isNoInput(ours.method().input)).toBe(true);
+  expect(theirs.isNoOutput(ours.method().output)).toBe(true);
+  expect(theirs.isBareType(ours.type())).toBe(true);
 });
 
 it('a wait on the `systemClock` of another copy keeps the process alive', () => {

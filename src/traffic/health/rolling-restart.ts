@@ -1,6 +1,6 @@
 /** Restarts a group of servers one at a time, without failing requests, and can roll back if a restart fails. */
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkList, checkOptionKeys } from '../../base/core/options.ts';
+import { checkList, checkOptionKeys, checkFunction } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { systemClock } from '../../base/core/system.ts';
@@ -71,6 +71,9 @@ export async function rollingRestart(
 ): Promise<void> {
   checkOptionKeys('rollingRestart', options, OPTION_KEYS);
   const names = checkList('nodes', nodes, 'names');
+  // A missing action would otherwise show only after a server has been stopped.
+  for (const name of ['drain', 'stop', 'start', 'isHealthy'] as const)
+    checkFunction(`actions.${name}`, Reflect.get(actions, name));
   if (new Set(names).size < names.length) throw new InvalidOptionError('nodes', nodes, 'a list without duplicates');
   const runner = new RestartRunner(names, actions, options);
   await holdProcessUntil(options.clock ?? systemClock, restartAll(runner, names, options.signal));

@@ -14,7 +14,7 @@ import type { HealthCheck } from '../health/health-checks.ts';
 import { isRefusal, REFUSAL } from './response-times.ts';
 import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.ts';
 import { HttpAttempts, isRepeatable } from './attempts.ts';
-import { callTimeouts, ERROR_FIELD, isFailure } from './failed-calls.ts';
+import { callTimeoutOf, ERROR_FIELD, isFailure } from './failed-calls.ts';
 import { QueueTime } from '../balancer/layers/queue-time.ts';
 import { fetchTrackingRedirect, mayHideEffect, tracksRedirect } from './redirects.ts';
 import {
@@ -108,7 +108,7 @@ export class BalancedFetch implements AsyncDisposable {
     const { signal } = request;
     const pool = this.#pool;
     if (pool.firstList !== undefined) await unlessAborted(pool.firstList, signal);
-    const rpcTimeoutMs = this.#hasDefaultTimeout && signal ? callTimeouts.get(signal) : undefined;
+    const rpcTimeoutMs = this.#hasDefaultTimeout && signal ? callTimeoutOf(signal) : undefined;
     const timeoutMs = Math.max(pool.timeoutMs, rpcTimeoutMs ?? 0);
     const deadline = pool.clock.now() + timeoutMs;
     pool.budget.deposit();

@@ -2,7 +2,6 @@
  * Lets HTTP balancers and proxies recognise failed RPC calls, so that they can decide whether to retry and whether to
  * blame the server.
  */
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { meaningOf } from '../../base/core/error-meaning.ts';
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 
@@ -12,11 +11,20 @@ import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
  */
 export const ERROR_FIELD = 'quorate-error';
 
+const CALL_TIMEOUT = /* @__PURE__ */ Symbol.for('quorate.call-timeout');
+
 /**
  * Passes the timeout of an RPC call, in milliseconds, to `balancedFetch`, whose default timeout would otherwise cut a
- * longer call short. Keyed by the request's signal, because wrappers around `fetch` pass the signal on unchanged.
+ * longer call short. It marks the request's signal, because wrappers around `fetch` pass the signal on unchanged.
  */
-export const callTimeouts = /* @__PURE__ */ sharedWeakMap<AbortSignal, number>('callTimeouts');
+export function setCallTimeout(signal: AbortSignal, timeoutMs: number): void {
+  Object.defineProperty(signal, CALL_TIMEOUT, { value: timeoutMs });
+}
+
+/** The timeout of the RPC call that has created the signal, if any. */
+export function callTimeoutOf(signal: AbortSignal): number | undefined {
+  return (signal as { readonly [CALL_TIMEOUT]?: number })[CALL_TIMEOUT];
+}
 
 /** Formats an error for {@link ERROR_FIELD}. A handler may use any string as a code, so unsafe codes become `other`. */
 export function formatErrorField({ code, outcome }: Pick<QuorateError, 'code' | 'outcome'>): string {

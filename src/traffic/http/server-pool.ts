@@ -16,13 +16,13 @@ import { ConsistentHashing } from '../balancer/consistent-hashing.ts';
 import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
 import { checkAllowEmpty, noServersReason, type ApplyList } from '../members/follow-source.ts';
 import type { HttpRequest } from '../balancer/keys/http-request.ts';
-import { resolveBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.ts';
+import { createDefaultBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.ts';
 import { ByPriority } from '../balancer/layers/by-priority.ts';
 import { effectiveState } from '../balancer/layers/effective-state.ts';
 import { HealthGate } from '../balancer/layers/health-gate.ts';
 import { walkLayers } from '../balancer/layers/layer.ts';
 import { OutlierEjection } from '../balancer/layers/outlier-ejection.ts';
-import { queues, type ServerQueue } from '../balancer/layers/server-queue.ts';
+import { queueOf, type ServerQueue } from '../balancer/layers/server-queue.ts';
 import { SessionTable } from '../balancer/layers/sessions/session-table.ts';
 import { isMemberSource } from '../members/member-source.ts';
 import { SourceFollower } from '../members/source-follower.ts';
@@ -66,7 +66,7 @@ function defaultTimeoutMs<Context>({
   connectTimeoutMs = 0,
   balancer,
 }: PoolOptions<Context>): number {
-  const queueTimeoutMs = (balancer && queues.get(balancer)?.timeoutMs) ?? 0;
+  const queueTimeoutMs = (balancer && queueOf(balancer)?.timeoutMs) ?? 0;
   return Math.max(30_000, ...[attemptTimeoutMs, connectTimeoutMs, queueTimeoutMs].filter(Number.isSafeInteger));
 }
 
@@ -151,7 +151,7 @@ export class ServerPool<Context = HttpRequest> {
     const now = (): number => clock.now();
     const autoDrainMs = checkNumber('autoDrainMs', options.autoDrainMs ?? Infinity, DURATION_RANGE);
     const { budget } = options;
-    this.budget = resolveBudget(this, clock, budget);
+    this.budget = budget ?? createDefaultBudget(clock);
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
     this.#warnOnce = createWarnOnce(options);
     this.#name = name;
@@ -174,7 +174,7 @@ export class ServerPool<Context = HttpRequest> {
       this.learnSession = sessionLearner(table, sticky);
     }
     this.balancer = balancer;
-    this.queue = queues.get(balancer);
+    this.queue = queueOf(balancer);
     this.#servers = new ServerSet(balancer, this.#checks, clock, autoDrainMs);
     this.#source = new SourceFollower(name, clock, options);
     this.#userGates = options.balancer === undefined ? [] : gatesIn(options.balancer as Balancer<Context>);

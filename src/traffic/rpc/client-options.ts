@@ -1,7 +1,7 @@
 import { checkLiveList, checkNumber } from '../../base/core/options.ts';
 import { createWarnOnce } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
-import { resolveBudget } from '../balancer/layers/attempts.ts';
+import { createDefaultBudget } from '../balancer/layers/attempts.ts';
 import { ByPriority } from '../balancer/layers/by-priority.ts';
 import { PowerOfTwoChoices } from '../balancer/power-of-two-choices.ts';
 import type { AttemptsOptions } from './attempts.ts';
@@ -18,13 +18,9 @@ export interface ResolvedClientOptions
 /**
  * Validates the options that all load-balancing clients share.
  *
- * @param client - the object under which the default retry budget is cached
  * @throws InvalidOptionError
  */
-export function checkClientOptions(
-  options: Omit<RpcClientOptions, 'transport' | 'servers'>,
-  client: object,
-): ResolvedClientOptions {
+export function checkClientOptions(options: Omit<RpcClientOptions, 'transport' | 'servers'>): ResolvedClientOptions {
   const { random = systemRandom, hedgeMs } = options;
   const clock = options.clock ?? systemClock;
   return {
@@ -37,6 +33,6 @@ export function checkClientOptions(
     hedgeMs: hedgeMs === undefined ? undefined : checkNumber('hedgeMs', hedgeMs, { min: 0, integer: false }),
     middleware: checkLiveList('middleware', options.middleware ?? [], 'functions'),
     codecs: checkCodecs(options.codecs),
-    budget: resolveBudget(client, clock, options.budget),
+    budget: options.budget ?? createDefaultBudget(clock),
   };
 }

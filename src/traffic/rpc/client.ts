@@ -117,7 +117,7 @@ export class RpcClient implements AsyncDisposable {
   constructor(options: RpcClientOptions) {
     const { transport } = options;
     checkOptionKeys('rpcClient', options, OPTION_KEYS);
-    const { middleware, timeoutMs, codecs, ...settings } = checkClientOptions(options, this);
+    const { middleware, timeoutMs, codecs, ...settings } = checkClientOptions(options);
     const { clock, balancer } = settings;
     const maxCalls = options.maxCalls === undefined ? undefined : checkMaxCalls(options.maxCalls);
     this.#endpoint = Endpoint.of(transport, clock);

@@ -4,7 +4,6 @@
  */
 import type { UnlessBuffer } from '../../base/codec/plain-type.ts';
 import type { Codec } from '../../base/core/codec.ts';
-import { shared } from '../../base/core/copies.ts';
 import { InvalidOptionError, type Outcome } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkRecord, checkBoolean } from '../../base/core/options.ts';
 import {
@@ -118,30 +117,43 @@ export function streamsOutput(kind: StreamKind): boolean {
 
 const STREAMS: readonly StreamKind[] = ['none', 'client', 'server', 'both'];
 
-const UNCHECKED: StandardSchema = /* @__PURE__ */ shared<StandardSchema>('UNCHECKED', {
-  '~standard': { version: 1, vendor: 'quorate', validate: (value) => ({ value }) },
-});
+/** Marks a schema that checks nothing. Unlike its identity, the mark is the same in every copy of the package. */
+const UNCHECKED = /* @__PURE__ */ Symbol.for('quorate.unchecked-schema');
 
-/** The input of a method that takes none. */
-export const NO_INPUT: StandardSchema = /* @__PURE__ */ shared<StandardSchema>(
-  'NO_INPUT',
-  /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema,
-);
+type UncheckedKind = 'type' | 'no-input' | 'no-output';
 
-/** The output of a method that returns nothing. */
-export const NO_OUTPUT: StandardSchema = /* @__PURE__ */ shared<StandardSchema>(
-  'NO_OUTPUT',
-  /* @__PURE__ */ Object.create(UNCHECKED) as StandardSchema,
-);
+function createUnchecked(kind: UncheckedKind): StandardSchema {
+  const schema: StandardSchema = { '~standard': { version: 1, vendor: 'quorate', validate: (value) => ({ value }) } };
+  return Object.defineProperty(schema, UNCHECKED, { value: kind });
+}
+
+/** A schema that is derived from an unchecked one may validate, so an inherited mark does not count. */
+function uncheckedKindOf(schema: AnySchema): UncheckedKind | undefined {
+  return Object.hasOwn(schema, UNCHECKED) ? (schema as { readonly [UNCHECKED]?: UncheckedKind })[UNCHECKED] : undefined;
+}
+
+const BARE_TYPE = /* @__PURE__ */ createUnchecked('type');
+const NO_INPUT = /* @__PURE__ */ createUnchecked('no-input');
+const NO_OUTPUT = /* @__PURE__ */ createUnchecked('no-output');
+
+/** Whether a schema is the input of a method that takes none. */
+export function isNoInput(schema: AnySchema): boolean {
+  return uncheckedKindOf(schema) === 'no-input';
+}
+
+/** Whether a schema is the output of a method that returns nothing. */
+export function isNoOutput(schema: AnySchema): boolean {
+  return uncheckedKindOf(schema) === 'no-output';
+}
 
 /** Whether a schema is a {@link type}, which promises a type but does nothing to a value. */
 export function isBareType(schema: AnySchema): boolean {
-  return schema === UNCHECKED;
+  return uncheckedKindOf(schema) === 'type';
 }
 
 /** Whether a schema checks nothing. */
 export function isUnchecked(schema: AnySchema): boolean {
-  return schema === UNCHECKED || schema === NO_INPUT || schema === NO_OUTPUT;
+  return Object.hasOwn(schema, UNCHECKED);
 }
 
 /**
@@ -149,7 +161,7 @@ export function isUnchecked(schema: AnySchema): boolean {
  * validate values, use a schema from zod, valibot or arktype.
  */
 export function type<T>(): StandardSchema<T> {
-  return UNCHECKED as StandardSchema<T>;
+  return BARE_TYPE as StandardSchema<T>;
 }
 
 /**

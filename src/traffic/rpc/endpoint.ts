@@ -3,10 +3,10 @@
  * the same channel.
  */
 import type { Clock } from '../../base/core/clock.ts';
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { MalformedError, QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { Transport } from '../../base/core/transport.ts';
+import { transportStateOf } from '../../io/driver/transport-state.ts';
 import { ChannelRequests, RequestError } from '../../io/requests/request.ts';
 import { replyDroppedEnvelope, type RequestContext } from '../../io/requests/serve.ts';
 import type { Deliver, ServedCall } from './call-context.ts';
@@ -28,7 +28,11 @@ interface Client {
   serverLeaves(server: NodeId): void;
 }
 
-const endpoints = /* @__PURE__ */ sharedWeakMap<Transport, Endpoint>('endpoint.endpoints');
+declare module '../../io/driver/transport-state.ts' {
+  interface TransportState {
+    rpcEndpoint?: Endpoint | undefined;
+  }
+}
 
 /** The RPC state of one transport, for incoming and outgoing calls. One server and any number of clients share it. */
 export class Endpoint {
@@ -59,9 +63,9 @@ export class Endpoint {
     this.requests.limitPending(Infinity);
   }
 
-  /** Returns the endpoint of a transport, and creates it on first use. @throws InvalidOptionError */
+  /** Returns the endpoint of a transport, and creates it on first use. */
   static of(transport: Transport, clock: Clock): Endpoint {
-    return endpoints.getOrInsertComputed(transport, () => new Endpoint(transport, clock));
+    return (transportStateOf(transport).rpcEndpoint ??= new Endpoint(transport, clock));
   }
 
   /**
@@ -105,7 +109,8 @@ export class Endpoint {
   async removeClient(client: Client): Promise<void> {
     this.#clients.delete(client);
     if (this.#clients.size > 0 || this.#server !== null) return;
-    if (endpoints.get(this.#transport) === this) endpoints.delete(this.#transport);
+    const state = transportStateOf(this.#transport);
+    if (state.rpcEndpoint === this) state.rpcEndpoint = undefined;
     this.#streams?.stop();
     this.#closing.abort();
     await this.requests.close();

@@ -12,7 +12,7 @@ import { isPlain } from '../../base/core/is-plain.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import type { ServedCall } from './call-context.ts';
 import { decodeValue, encodeValue, messagePack } from './codecs.ts';
-import { andThen, isUnchecked, messageOf, NO_OUTPUT, summarizeIssues, validate, type AnySchema } from './contract.ts';
+import { andThen, isUnchecked, messageOf, isNoOutput, summarizeIssues, validate, type AnySchema } from './contract.ts';
 import { notEncodable } from './errors.ts';
 import { wrapOutput, PARSED_KEY, wrapParsed, acceptsWrappers, acceptsParsed } from './exact-wire.ts';
 import { isPlainJson } from './json.ts';
@@ -43,7 +43,7 @@ export function outputStepsOf(schema: AnySchema): OutputSteps {
     const isWrittenAsMessage = ({ outputCodec }: ServedCall): boolean => message.codecs.includes(outputCodec!);
     return { parse: undefined, format: (output, call) => (isWrittenAsMessage(call) ? output : parse(output)) };
   }
-  if (schema === NO_OUTPUT) return { parse: undefined, format: (_, call) => wrapOutput(undefined, call) };
+  if (isNoOutput(schema)) return { parse: undefined, format: (_, call) => wrapOutput(undefined, call) };
   return {
     parse: isUnchecked(schema) ? undefined : parse,
     format: (parsed, call) => formatParsed(applied, parsed, call),

@@ -16,8 +16,8 @@ import {
   checkValue,
   isUnchecked,
   messageOf,
-  NO_INPUT,
-  NO_OUTPUT,
+  isNoInput,
+  isNoOutput,
   streamsOutput,
   type AnySchema,
   type CheckedInputOf,
@@ -100,7 +100,7 @@ export function buildRoutes(
       const bound = handlers[name]!.bind(handlers) as Handler<CallContext>;
       const handler = withOutputSteps(method, bound, middleware);
       const methodCodecs = codecsOf([...ownCodecsOf(service), ...codecs], service.name, name);
-      const [stream, takesInput] = [method.stream, method.input !== NO_INPUT];
+      const [stream, takesInput] = [method.stream, !isNoInput(method.input)];
       routes.set(path, {
         service: service.name,
         method: name,
@@ -163,7 +163,7 @@ function withOutputSteps(
       // `streamingHandler` rejects an output that is not iterable.
       return andThen(handler(input, context), (items) => (isAnyIterable(items) ? mapItems(items, mapItem) : items));
     };
-  } else if (parse !== undefined || method.output === NO_OUTPUT) {
+  } else if (parse !== undefined || isNoOutput(method.output)) {
     const parseOrDrop = parse ?? ((): void => {});
     parsing = (input, context) =>
       andThen(andThen(handler(input, context), parseOrDrop), (parsed) => asServedCall(context).asParsed(parsed));
@@ -179,7 +179,7 @@ function withOutputSteps(
   };
   return (input, context) => {
     const call = asServedCall(context);
-    const isUndefined = input === null && (method.input === NO_INPUT || hasNoInput(call.asArrived));
+    const isUndefined = input === null && (isNoInput(method.input) || hasNoInput(call.asArrived));
     call.parseOutput = parse;
     call.parsedOutputs = parsedOutputs;
     const output = composed(isUndefined ? undefined : input, call);

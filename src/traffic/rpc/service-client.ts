@@ -13,7 +13,7 @@ import {
   checkedItems,
   checkValue,
   isUnchecked,
-  NO_OUTPUT,
+  isNoOutput,
   streamsInput,
   streamsOutput,
   type AnySchema,
@@ -75,7 +75,7 @@ export function serviceClient<M extends Methods>(
  * @throws RequestError with code `invalid-output`
  */
 function readOutput(schema: AnySchema, response: unknown): unknown {
-  if (schema === NO_OUTPUT) return undefined;
+  if (isNoOutput(schema)) return undefined;
   const output = unwrapOutput(response);
   if (!isParsedWrapper(response)) return isUnchecked(schema) ? output : checkValue(schema, output, 'output');
   const message = Object(output) as { readonly output?: unknown };

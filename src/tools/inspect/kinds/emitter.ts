@@ -1,7 +1,6 @@
 /**
  * Turns the events of a node, such as a Raft or gossip node, into entries of the status page's event log (`PartEvent`).
  */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import type { Part, PartEvent } from '../part.ts';
 
@@ -34,8 +33,8 @@ export function createEventSource(node: InspectedEmitter, formatters: EventForma
   );
 }
 
-/** The listeners that only observe a failure, and do not handle it. */
-const observers = /* @__PURE__ */ sharedWeakMap<object, true>('inspect.failure-observers');
+/** Marks a listener that only observes a failure, and does not handle it. */
+const OBSERVER = /* @__PURE__ */ Symbol.for('quorate.failure-observer');
 
 /**
  * Like {@link createEventSource}, for an error event that must not be swallowed. If the inspection is the only
@@ -52,11 +51,11 @@ export function createFailureSource(
       listener(format(reasonOf(error)));
       // Several inspections may watch one node. The last of them handles the error.
       const listeners = node.listeners(event);
-      if (listeners.at(-1) !== onEvent || !listeners.every((each) => observers.has(each))) return;
+      if (listeners.at(-1) !== onEvent || !listeners.every((each) => OBSERVER in each)) return;
       if (node.unheard !== undefined) node.unheard(error);
       else if (isFatal) throw error;
     };
-    observers.set(onEvent, true);
+    Object.defineProperty(onEvent, OBSERVER, { value: true });
     node.on(event, onEvent);
     return () => node.off(event, onEvent);
   };

@@ -33,7 +33,6 @@ export async function openTestState<State extends AnyState>(
   definition: State,
   options: TestStateOptions = {},
 ): Promise<TestState<State>> {
-use openTestCluster instead');
   const world = new World(checkSettings('openTestState', { ...options, members: 1 }));
   const { driver } = world;
   checkDefinition(definition);

@@ -4,9 +4,8 @@
  */
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import type { Clock } from '../../../base/core/clock.ts';
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { wasNotSent, wasNotSentTo } from '../../../base/core/error-meaning.ts';
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError } from '../../../base/core/errors.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { afterEffects, hadNoEffect } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
@@ -30,7 +29,8 @@ import { pickWithView } from '../pick-view.ts';
 import { connectionFailureOf } from './connection-failure.ts';
 import { hasUntried, mayReachAnother } from './outage.ts';
 import { QueueTime } from './queue-time.ts';
-import { queues } from './server-queue.ts';
+import { historyOf } from './request-history.ts';
+import { queueOf } from './server-queue.ts';
 import type { CookiePick, CookieSessions } from './sessions/cookie-sessions.ts';
 
 /** One attempt to send a request. */
@@ -73,20 +73,9 @@ export function createAttempt(lease: Lease, attempt: number, signal: AbortSignal
   return { ...extras, attempt, signal };
 }
 
-/** The default retry budget of each balancer. */
-const budgets = /* @__PURE__ */ sharedWeakMap<object, RetryBudget>('attempts.budgets');
-
-/**
- * Returns `budget`, or else the balancer's default budget, which uses the clock of the first call.
- *
- * @throws InvalidOptionError
- */
-export function resolveBudget(balancer: object, clock: Clock, budget?: RetryBudget): RetryBudget {
-  const found = budget ?? budgets.get(balancer) ?? new RetryBudget({ now: () => clock.now() });
-  if (typeof (found as Partial<RetryBudget>).withdraw !== 'function')
-    throw new InvalidOptionError('budget', budget, 'a RetryBudget, shared by all requests to the same servers');
-  if (budget === undefined) budgets.set(balancer, found);
-  return found;
+/** The retry budget that applies without the option `budget`. */
+export function createDefaultBudget(clock: Clock): RetryBudget {
+  return new RetryBudget({ now: () => clock.now() });
 }
 
 /** The option that `retrying` and `hedged` share for errors that are not the server's fault. */
@@ -112,7 +101,7 @@ export function beginAttempts<Context>(
   const clock = options.clock ?? systemClock;
   const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? defaultAttempts, { min: 1 });
   checkBalancer('balancer', balancer, 'pick');
-  const budget = resolveBudget(balancer, clock, options.budget);
+  const budget = options.budget ?? (historyOf(balancer).budget ??= createDefaultBudget(clock));
   const signal = checkSignal(options.signal);
   const { isFailure } = options;
   const isAnswer = isFailure ? (error: unknown) => !countsAsFailure(isFailure, error) : isCallersMistake;
@@ -370,7 +359,11 @@ export class AttemptTracker<Context> {
 
   /** Returns whether a retry may wait in the balancer's queue, and if so charges the budget. */
   reserveQueuedRetry(): boolean {
-    return queues.has(this.balancer) && this.#mayTryAgain() && (!this.#needsBudget() || this.rules.budget.withdraw());
+    return (
+      queueOf(this.balancer) !== undefined &&
+      this.#mayTryAgain() &&
+      (!this.#needsBudget() || this.rules.budget.withdraw())
+    );
   }
 
   #mayTryAgain(): boolean {
@@ -404,7 +397,7 @@ export class AttemptTracker<Context> {
     if (other !== undefined) return other;
     const { signal, deadline } = this.rules;
     const limit = { signal, ...(deadline !== undefined && { timeoutMs: Math.max(1, Math.ceil(this.remainingMs)) }) };
-    const queue = this.unreachable.size === 0 ? undefined : queues.get(this.balancer);
+    const queue = this.unreachable.size === 0 ? undefined : queueOf(this.balancer);
     if (queue !== undefined) return this.#queueTime.measure(queue.acquire((view) => this.pickReachable(view), limit));
     const waiting = this.balancer.acquire?.(this.#context, limit);
     const lease = await (waiting ? this.#queueTime.measure(waiting) : this.balancer.pick(this.#context));

@@ -5,6 +5,7 @@
  * the queue.
  */
 import type { Clock } from '../../../base/core/clock.ts';
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { InvalidOptionError, isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
@@ -12,7 +13,7 @@ import type { WaitOptions } from '../../resilience/policy.ts';
 import { observeLease, type Balancer, type Lease, type PickView } from '../balancer.ts';
 import { EJECTED, FULL, MAINTENANCE, type Reasons } from '../reasons.ts';
 import { Layer, forbidInside, walkLayers } from './layer.ts';
-import { queues, ServerQueue } from './server-queue.ts';
+import { ServerQueue } from './server-queue.ts';
 import { tagWithWaitKey } from './wait-keys.ts';
 
 /** Options of {@link ConnectionLimits}. */
@@ -69,8 +70,7 @@ export class ConnectionLimits<Context = void> extends Layer<Context> implements 
     this.#maxPerNode = checkNumber('maxPerNode', maxPerNode, { min: 1 });
     checkNumber('maxQueued', maxQueued, { min: 0 });
     checkNumber('queueTimeoutMs', queueTimeoutMs, { min: 0 });
-    this.#queue = new ServerQueue(maxQueued, queueTimeoutMs, clock);
-    queues.set(this, this.#queue);
+    this.#queue = this[INTERNALS].queue = new ServerQueue(maxQueued, queueTimeoutMs, clock);
   }
 
   /** The number of queued requests. */

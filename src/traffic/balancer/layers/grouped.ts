@@ -3,6 +3,7 @@
  * first chooses a group, and then lets that group's own balancer pick the server. A layer only orders the groups;
  * `checkMayLeave` decides whether a request may fall back from one to the next.
  */
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { InvalidOptionError, isQuorateError, OverloadedError, type QuorateError } from '../../../base/core/errors.ts';
 import { hashKey32, type Key as HashKey } from '../../../base/hashing/key.ts';
 import { derive32 } from '../../../base/hashing/mix.ts';
@@ -12,7 +13,7 @@ import { pickNodeWithView, pickWithView } from '../pick-view.ts';
 import { nextReasons, type ServerState } from '../reasons.ts';
 import { Group } from './group.ts';
 import { LayerOrderError, walkLayers, type Layer } from './layer.ts';
-import { shareQueue } from './server-queue.ts';
+import { shareQueue, type WrapperInternals } from './server-queue.ts';
 import { tagWithWaitKey, waitsForOwnServers } from './wait-keys.ts';
 
 /**
@@ -69,6 +70,8 @@ export function keyedStrategyOf<Context>(balancer: Balancer<Context>): HasAffini
  * and state, and how many servers of each group can be picked. From outside it is an ordinary balancer.
  */
 export abstract class Grouped<Key, Context> implements Balancer<Context> {
+  /** @internal */
+  declare readonly [INTERNALS]: WrapperInternals;
   readonly #balancerFactory: () => Balancer<Context>;
   /** A sample balancer from `make`, used to validate the layer order before any group exists. */
   readonly #sampleBalancer: Balancer<Context>;
@@ -95,6 +98,7 @@ export abstract class Grouped<Key, Context> implements Balancer<Context> {
   readonly #seed: number;
 
   constructor(make: () => Balancer<Context>, waitWhenFull: boolean | undefined) {
+    this[INTERNALS] = { queue: undefined };
     this.#waitsWhenFull = waitWhenFull ?? false;
     this.#balancerFactory = make;
     this.#sampleBalancer = this.#createBalancer();

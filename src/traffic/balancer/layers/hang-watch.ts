@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../../../base/core/clock.ts';
 import type { RequestResult } from '../balancer.ts';
+import { historyOf } from './request-history.ts';
 
 /** The result of a lost attempt whose server seems to hang. Only `OutlierEjection` counts it as a failure. */
 export const OUTRUN_WHILE_HUNG: RequestResult = { failed: false, aborted: true };
@@ -12,13 +13,10 @@ export const OUTRUN_WHILE_HUNG: RequestResult = { failed: false, aborted: true }
 const MIN_HANG_MS = 1000;
 const MIN_HANG_FACTOR = 10;
 
-/** For each balancer and server, the open attempts that began after the server's last success, oldest first. */
-const watchedAttempts = /* @__PURE__ */ new WeakMap<object, Map<string, Set<{ readonly startedAt: number }>>>();
-
 /** Records the start of an attempt. Call the result when the attempt ends; it returns whether the server seems to hang. */
 export function watchAttempt(balancer: object, node: string, clock: Clock): (hasSucceeded: boolean) => boolean {
   const attempt = { startedAt: clock.now() };
-  const byNode = watchedAttempts.getOrInsertComputed(balancer, () => new Map());
+  const byNode = (historyOf(balancer).openAttempts ??= new Map<string, Set<typeof attempt>>());
   const watched = byNode.getOrInsertComputed(node, () => new Set()).add(attempt);
   return (hasSucceeded) => {
     watched.delete(attempt);

@@ -2,13 +2,14 @@
  * The base class of balancer layers. A layer wraps another balancer to add one feature, such as health checks or slow
  * start, by blocking servers or scaling their weights. Layers can be nested.
  */
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import type { Balancer, Lease, NodeState, PickView } from '../balancer.ts';
 import { checkEmpty, checkNode } from '../checks.ts';
 import { pickNodeWithView, pickWithView, takesViews } from '../pick-view.ts';
 import { isUp, MAINTENANCE, nextReasons, setReasons, type Reasons, type ServerState } from '../reasons.ts';
 import { effectiveState } from './effective-state.ts';
-import { shareQueue } from './server-queue.ts';
+import { shareQueue, type WrapperInternals } from './server-queue.ts';
 
 /** A server's weight and availability as set by the user or by an enclosing layer. */
 interface LayerServer {
@@ -42,6 +43,8 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   onInnerUpdated: (() => void) | undefined;
   /** Incremented whenever a server is added or removed. @internal */
   revision = 0;
+  /** @internal */
+  declare readonly [INTERNALS]: WrapperInternals;
   readonly #servers = new Map<string, LayerServer>();
   /** The inner balancer's revision when its servers were last found to be this layer's; -1 if a check is due. */
   #checkedRevision: number | undefined = -1;
@@ -53,6 +56,7 @@ export abstract class Layer<Context = void> implements Balancer<Context> {
   constructor(inner: Balancer<Context>) {
     const allowed = 'an empty balancer: create it without servers, and add them to the outermost layer';
     this.inner = checkEmpty('inner', inner, allowed);
+    this[INTERNALS] = { queue: undefined };
     shareQueue(this, inner);
   }
 

@@ -1,8 +1,8 @@
 /** Decides when a request that cannot connect should stop trying further servers. */
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import type { Balancer } from '../balancer.ts';
 import { isUsable } from './effective-state.ts';
 import { walkLayers } from './layer.ts';
+import { historyOf } from './request-history.ts';
 
 /**
  * After failing to connect to this many servers, a request also takes into account which servers other requests could
@@ -11,11 +11,6 @@ import { walkLayers } from './layer.ts';
 const MAX_INDEPENDENT_CONNECTS = 10;
 /** How long failed connects are remembered, and how long a request keeps searching beyond `MAX_INDEPENDENT_CONNECTS`. */
 const WINDOW_MS = 10_000;
-
-/** The servers of each balancer that requests could not connect to in the current window. */
-const windows = /* @__PURE__ */ sharedWeakMap<object, { readonly since: number; readonly nodes: Set<string> }>(
-  'outage.windows',
-);
 
 /** One request's search for a server that accepts connections. */
 interface Search {
@@ -44,10 +39,10 @@ export function mayReachAnother(balancer: Balancer<never>, search: Search, now: 
   const outermost = outermostOf(balancer);
   const nodes = outermost?.nodes ?? [];
   if (unreachable.size < MAX_INDEPENDENT_CONNECTS) return nodes.some((node) => !tried.has(node));
-  let window = windows.get(balancer);
-  if (window === undefined || now - window.since >= WINDOW_MS)
-    windows.set(balancer, (window = { since: now, nodes: new Set() }));
-  const knownUnreachable = window.nodes;
+  const history = historyOf(balancer);
+  if (history.outage === undefined || now - history.outage.since >= WINDOW_MS)
+    history.outage = { since: now, nodes: new Set() };
+  const knownUnreachable = history.outage.nodes;
   for (const node of unreachable) knownUnreachable.add(node);
   const isWorthTrying = (node: string): boolean =>
     !knownUnreachable.has(node) && !tried.has(node) && isUsable(outermost!, node);

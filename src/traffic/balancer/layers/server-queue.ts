@@ -3,7 +3,7 @@
  * all layers that wrap the `ConnectionLimits` share it.
  */
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { inMicrotask } from '../../../base/core/microtask.ts';
@@ -11,7 +11,7 @@ import { checkSignal, timerBackup } from '../../../base/waiting/index.ts';
 import type { WaitOptions } from '../../resilience/policy.ts';
 import { WaitingQueue } from '../../resilience/waiting-queue.ts';
 import type { Balancer, PickView } from '../balancer.ts';
-import { ANY_SERVER, awaitedGroups, waitKeys } from './wait-keys.ts';
+import { ANY_SERVER, waitOf } from './wait-keys.ts';
 
 /**
  * How often queued requests retry their pick. Polling is needed because outlier ejections expire lazily during a pick,
@@ -19,19 +19,29 @@ import { ANY_SERVER, awaitedGroups, waitKeys } from './wait-keys.ts';
  */
 const POLL_INTERVAL_MS = 100;
 
-/** The queue of each `ConnectionLimits`, and of each layer around one. */
-export const queues = /* @__PURE__ */ sharedWeakMap<object, ServerQueue>('server-queue.queues');
+/** The internals of a balancer that wraps others. */
+export interface WrapperInternals {
+  /** The queue of this `ConnectionLimits`, or of one inside this balancer. */
+  queue: ServerQueue | undefined;
+}
+
+interface Wrapper {
+  readonly [INTERNALS]: WrapperInternals;
+}
+
+/** The queue of a `ConnectionLimits`, or of a layer around one. */
+export function queueOf(balancer: object): ServerQueue | undefined {
+  return (balancer as Partial<Wrapper>)[INTERNALS]?.queue;
+}
 
 /**
  * Shares an inner balancer's queue with a layer, and adds `acquire` to the layer. If several inner balancers have
  * queues, as groups may, requests wait in the first queue, and the other queues wake it.
  */
-export function shareQueue<Context>(layer: Balancer<Context>, inner: Balancer<Context>): void {
-  const queue = queues.get(inner);
+export function shareQueue<Context>(layer: Balancer<Context> & Wrapper, inner: Balancer<Context>): void {
+  const queue = queueOf(inner);
   if (queue === undefined) return;
-  queue.outer = queues.get(layer) ?? queue;
-  if (queues.has(layer)) return;
-  queues.set(layer, queue);
+  queue.outer = layer[INTERNALS].queue ??= queue;
   if (layer.acquire) return;
   layer.acquire = (context, options) => queue.acquire((view) => layer.pick(context, view), options);
 }
@@ -162,8 +172,9 @@ export class ServerQueue {
       return request.pick(groupOf === undefined ? undefined : { excluded: new Set(), awaitedGroupOf: groupOf });
     } catch (error) {
       if (!isQuorateError(error, 'overloaded')) throw error;
-      request.waitKey = waitKeys.get(error);
-      request.groupOf = awaitedGroups.get(error);
+      const wait = waitOf(error);
+      request.waitKey = wait?.key;
+      request.groupOf = wait?.groupOf;
       this.#isSaturated = request.waitKey === ANY_SERVER;
       return undefined;
     }

@@ -11,7 +11,7 @@ import {
   type WarnOnce,
 } from '../../../base/core/report.ts';
 import { onAbort } from '../../../base/waiting/index.ts';
-import { nodeRequests } from '../node-requests.ts';
+import { setNodeRequest } from '../node-requests.ts';
 import { toRequest } from './fetch-request.ts';
 import { sendResponse } from './fetch-response.ts';
 import { abortResponse, hasDisconnected, onResponseClosed } from './outgoing.ts';
@@ -107,6 +107,6 @@ function callHandler(
     return new Response(`${reasonOf(error)}\n`, { status: 400, headers: { 'x-content-type-options': 'nosniff' } });
   }
   onAbort(signal, () => request); // retain the request: if it is garbage collected, its signal never aborts
-  nodeRequests.set(request, incoming);
+  setNodeRequest(request, incoming);
   return handler(request);
 }

@@ -74,7 +74,7 @@ export class Degradation implements Policy {
     );
     const features = checkRecord('features', options.features, 'an object with a feature for each name');
     for (const [name, feature] of features) {
-      const { offFrom, fallback } = checkOptionKeys(`the feature ${name}`, feature, 'offFrom fallback');
+      const { offFrom } = checkOptionKeys(`the feature ${name}`, feature, 'offFrom fallback');
       checkNumber(`offFrom of ${name}`, offFrom, { min: 1, max: Math.max(1, this.#levels.length) });
     }
     this.#features = new Map(features);

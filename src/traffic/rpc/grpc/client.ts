@@ -58,7 +58,7 @@ export class GrpcClient implements AsyncDisposable {
     const { servers: given } = options;
     const servers = isRecord(given) ? Object.values(given) : given;
     checkOptionKeys('grpcClient', options, OPTION_KEYS);
-    const { clock, random, balancer } = (this.#options = checkClientOptions(options, this));
+    const { clock, random, balancer } = (this.#options = checkClientOptions(options));
     const settings = (this.#settings = checkGrpcOptions(options));
     const report = (this.#report = reporter(options, 'the gRPC client has a problem'));
     this.#connections = new Connections({ settings, clock, report }, random);

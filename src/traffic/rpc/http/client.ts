@@ -8,7 +8,7 @@ import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { Interruptible, onAbort, unlessAborted, watchTimeout } from '../../../base/waiting/index.ts';
 import type { Fetch } from '../../http/balanced-fetch.ts';
-import { callTimeouts } from '../../http/failed-calls.ts';
+import { setCallTimeout } from '../../http/failed-calls.ts';
 import {
   checkCodecs,
   COMMON_CODECS,
@@ -145,7 +145,7 @@ async function send(input: unknown, call: OutgoingCall, sender: SendSettings): P
   const { service, method, metadata, timeoutMs, signal } = call;
   formatMetadata(metadata); // called only to validate
   const controller = new AbortController();
-  callTimeouts.set(controller.signal, Math.min(timeoutMs, MAX_TIMEOUT));
+  setCallTimeout(controller.signal, Math.min(timeoutMs, MAX_TIMEOUT));
   const unwatch = watchTimeout(
     { clock: sender.clock, timeoutMs, signal },
     () => controller.abort(new TimeoutError(`${service}/${method}`, timeoutMs)),

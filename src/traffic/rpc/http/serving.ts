@@ -9,7 +9,7 @@ import { retryAfterOf } from '../../../base/core/reason.ts';
 import { onAbort, watchTimeout } from '../../../base/waiting/index.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.ts';
-import { nodeRequests, remoteAddressOf } from '../../http/node-requests.ts';
+import { nodeRequestOf, remoteAddressOf } from '../../http/node-requests.ts';
 import type { CallLimit } from '../call-limit.ts';
 import { cancelledError } from '../errors.ts';
 import type { HeaderList } from '../header-metadata.ts';
@@ -82,7 +82,7 @@ export abstract class FetchCall extends IncomingCall {
   constructor(request: Request, settings: HttpSettings, frameworkRequest?: unknown) {
     // Pass no connection, because a `Request` does not expose one. Memory is then charged to the call itself.
     super(settings.server, settings);
-    const incoming = nodeRequests.get(request);
+    const incoming = nodeRequestOf(request);
     const socket = incoming?.socket ?? (frameworkRequest as HonoContext | undefined)?.env?.incoming?.socket;
     this.remoteAddress = socket && remoteAddressOf(socket); // a closed socket no longer has an address
     this.frameworkRequest = frameworkRequest ?? incoming ?? request;

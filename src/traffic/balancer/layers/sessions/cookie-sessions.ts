@@ -1,3 +1,4 @@
+import { INTERNALS } from '../../../../base/core/copies.ts';
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import { checkList } from '../../../../base/core/options.ts';
 import { systemClock } from '../../../../base/core/system.ts';
@@ -8,7 +9,7 @@ import { checkBalancer, hasNode } from '../../checks.ts';
 import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.ts';
 import { pickNodeWithView, pickWithView } from '../../pick-view.ts';
 import { effectiveState } from '../effective-state.ts';
-import { queues } from '../server-queue.ts';
+import { queueOf, type WrapperInternals } from '../server-queue.ts';
 import {
   checkCookieOptions,
   cookieAttributes,
@@ -92,6 +93,8 @@ const MAX_COOKIES = 8;
  * @typeParam Context - the context of the balancer
  */
 export class CookieSessions<Context = void> {
+  /** @internal */
+  declare readonly [INTERNALS]: WrapperInternals;
   readonly #balancer: Balancer<Context>;
   readonly #name: string;
   readonly #mode: CookieMode;
@@ -114,8 +117,7 @@ export class CookieSessions<Context = void> {
     checkCookieOptions(options);
     const { name, mode = 'insert', signer, maxIdleMs = Infinity, maxLifeMs = Infinity } = options;
     this.#balancer = checkBalancer('balancer', balancer);
-    const queue = queues.get(balancer);
-    if (queue !== undefined) queues.set(this, queue);
+    this[INTERNALS] = { queue: queueOf(balancer) };
     this.#name = name;
     this.#mode = mode;
     this.#throwsIfUnavailable = options.whenUnavailable === 'refuse';
@@ -165,7 +167,7 @@ export class CookieSessions<Context = void> {
   /** Like {@link CookieSessions.pick}, but waits while the session's server or all servers are full, if the inner balancer has a queue. */
   async acquire(context: Context | Pick<HttpRequest, 'headers'>, options?: WaitOptions): Promise<CookiePick> {
     checkSignal(options?.signal);
-    const queue = queues.get(this);
+    const { queue } = this[INTERNALS];
     queue?.checkOpen();
     const parsed = this.#parseRequest(context);
     const balancer = this.#balancer;

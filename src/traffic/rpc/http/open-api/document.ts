@@ -1,7 +1,7 @@
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import { checkList, checkOptionKeys } from '../../../../base/core/options.ts';
 import { reasonOf } from '../../../../base/core/reason.ts';
-import { isUnchecked, NO_INPUT, NO_OUTPUT, type AnySchema, type ServiceDefinition } from '../../contract.ts';
+import { isUnchecked, isNoInput, isNoOutput, type AnySchema, type ServiceDefinition } from '../../contract.ts';
 import { toJsonText } from '../../json.ts';
 import type { Implementation } from '../../routes.ts';
 import { allowsGet } from '../connect/wire.ts';
@@ -81,9 +81,10 @@ export function openApiOf(
   const paths: OpenApiObject = {};
   for (const { name: service, methods, codec } of checkList('services', services, 'services').map(definitionOf)) {
     for (const [name, method] of Object.entries(methods)) {
-      const input = method.input === NO_INPUT ? undefined : describe(method.input, `${service}.${name}.input`);
-      const output =
-        method.output === NO_OUTPUT ? { type: 'null' } : describe(method.output, `${service}.${name}.output`, true);
+      const input = isNoInput(method.input) ? undefined : describe(method.input, `${service}.${name}.input`);
+      const output = isNoOutput(method.output)
+        ? { type: 'null' }
+        : describe(method.output, `${service}.${name}.output`, true);
       const described = { service, name, method, input, output };
       const protobuf = codec?.of(service, name);
       const path = `${prefix}/${protobuf?.path ?? `${service}/${name}`}`;
