@@ -5,14 +5,14 @@
 import { tryOrUndefined } from '../core/callback-results.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
 import { copyData } from '../core/copy-data.ts';
-import { ClosedError, InvalidOptionError, isQuorateError } from '../core/errors.ts';
+import { InvalidOptionError, isQuorateError } from '../core/errors.ts';
 import { Listeners } from '../core/listeners.ts';
 import { checkList, checkNumber, checkOptionKeys } from '../core/options.ts';
 import { reasonOf } from '../core/reason.ts';
 import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.ts';
 import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.ts';
 import { systemClock } from '../core/system.ts';
-import { checkSignal, exponentialMs, unlessAborted, waitAtMost, withTimeout } from '../waiting/index.ts';
+import { checkSignal, exponentialMs, unlessAborted, waitAtMost, withTimeout, Lifetime } from '../waiting/index.ts';
 import { buildSettings, type BuiltSettings, type NamedLayer } from './build.ts';
 import { ConfigError, type ConfigProblem } from './config-error.ts';
 import type { ConfigReadOptions, ConfigSource } from './source.ts';
@@ -232,7 +232,7 @@ export class Config<Value> implements AsyncDisposable {
 
   /** Stops watching. The settings stay as they are. */
   async close(): Promise<void> {
-    this.#scheduler.close(new ClosedError('the config'));
+    this.#scheduler.close();
     this.#listeners.clear();
     for (const unwatch of this.#unwatch.splice(0)) unwatch();
   }
@@ -349,7 +349,7 @@ class ReloadScheduler {
   /** Whether something changed after the last reload began. */
   #isStale = false;
   #retryMs = Infinity;
-  readonly #closing = new AbortController();
+  readonly #lifetime = new Lifetime('the config');
   /** Cancels the timer of the next reload. */
   #cancelTimer: Cancel = () => {};
 
@@ -377,7 +377,7 @@ class ReloadScheduler {
 
   async #begin(): Promise<void> {
     await this.#current?.catch(() => {});
-    this.#closing.signal.throwIfAborted();
+    this.#lifetime.requireOpen();
     const isExplicit = this.#isNextExplicit;
     this.#current = this.#next;
     this.#next = null;
@@ -386,11 +386,11 @@ class ReloadScheduler {
     this.#retryMs = Infinity;
     this.#cancelTimer();
     const { clock, timeoutMs, reload } = this.#options;
-    const limit = { clock, timeoutMs, signal: this.#closing.signal, awaitsAction: true, letsProcessExit: true };
+    const limit = { clock, timeoutMs, signal: this.#lifetime.signal, awaitsAction: true, letsProcessExit: true };
     try {
       await withTimeout({ ...limit, what: 'a source or the schema' }, (signal) => reload(signal, isExplicit));
     } catch (error) {
-      this.#closing.signal.throwIfAborted();
+      this.#lifetime.requireOpen();
       throw error;
     } finally {
       this.#current = null;
@@ -402,7 +402,7 @@ class ReloadScheduler {
     const { clock, settleMs, refreshMs } = this.#options;
     const waitMs = this.#isStale ? settleMs : Math.min(refreshMs, this.#retryMs);
     this.#cancelTimer();
-    if (this.#closing.signal.aborted || waitMs === Infinity) return;
+    if (this.#lifetime.isClosed || waitMs === Infinity) return;
     this.#cancelTimer = clock.after(waitMs, () => {
       this.#next ??= this.#begin();
       this.#next.catch(() => {}); // the reload has already reported the error
@@ -410,8 +410,8 @@ class ReloadScheduler {
   }
 
   /** Aborts the current reload, and prevents further reloads. */
-  close(reason: unknown): void {
-    this.#closing.abort(reason);
+  close(): void {
+    void this.#lifetime.close();
     this.#cancelTimer();
   }
 }

@@ -7,6 +7,7 @@ import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/cor
 import { checkRecord } from '../../base/core/options.ts';
 import { isError, reasonOf } from '../../base/core/reason.ts';
 import type { Report } from '../../base/core/report.ts';
+import { Lifetime } from '../../base/waiting/index.ts';
 import { partsOf } from '../../services/app/create-app.ts';
 import type { CoordinationStore } from '../../services/coordination/store.ts';
 import type { Jobs } from '../../services/jobs/jobs.ts';
@@ -123,13 +124,13 @@ export class NamedPart {
   /** The error, if the part failed to open. */
   failure: Error | null = null;
   #unsubscribe = (): void => {};
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the inspected part');
 
   constructor(name: string, partOrPromise: PartsOrEngines[string], listeners: PartListeners) {
     const { events, opened, failed } = listeners;
     this.name = name;
     const open = (part: Part | Jobs | Streams): void => {
-      if (this.#isClosed) return;
+      if (this.#lifetime.isClosed) return;
       this.part = extendPart(name, part, listeners);
       this.#unsubscribe = this.part.events?.((event) => events.add(name, event)) ?? this.#unsubscribe;
       opened(part);
@@ -141,7 +142,7 @@ export class NamedPart {
     partOrPromise.then(open).catch((error: unknown) => {
       this.failure = isError(error) ? error : new Error(reasonOf(error));
       events.add(name, { name: 'not-opened', message: `the part could not be opened: ${reasonOf(error)}` });
-      if (!this.#isClosed) failed(error, name);
+      if (!this.#lifetime.isClosed) failed(error, name);
     });
   }
 
@@ -157,7 +158,7 @@ export class NamedPart {
   }
 
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     this.#unsubscribe();
   }
 }

@@ -15,7 +15,7 @@ import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { isResourceExhausted } from '../../base/core/reason.ts';
 import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
-import { markAsBackground, holdRequest } from '../../base/waiting/index.ts';
+import { markAsBackground, holdRequest, Lifetime } from '../../base/waiting/index.ts';
 import { failureFromResult } from './check-results.ts';
 import { onFairTimeout } from './fair-timeout.ts';
 import { ScaleUp } from './scale-up.ts';
@@ -230,7 +230,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   #runningChecks = 0;
   /** How many gates have each server. */
   readonly #gateCounts = new Map<string, number>();
-  #closed = false;
+  readonly #lifetime = new Lifetime('this HealthChecks object');
 
   /** @throws InvalidOptionError */
   constructor(options: HealthChecksOptions | IsHealthyOptions) {
@@ -255,7 +255,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
    */
   add(node: string): void {
     if (typeof node !== 'string' || node === '') throw new InvalidOptionError('node', node, 'a name');
-    if (this.#closed) throw new ClosedError('this HealthChecks object');
+    this.#lifetime.requireOpen();
     if (this.#nodes.has(node)) return;
     if (this.#nodes.size >= this.#settings.maxNodes)
       throw new OverloadedError('the number of checked servers', this.#settings.maxNodes);
@@ -292,7 +292,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
    */
   retain(names: readonly string[]): () => void {
     const node = names.find((name) => this.#nodes.has(name)) ?? names[0]!;
-    if (!this.#closed) this.add(node);
+    if (!this.#lifetime.isClosed) this.add(node);
     this.#gateCounts.set(node, (this.#gateCounts.get(node) ?? 0) + 1);
     return () => {
       const count = this.#gateCounts.get(node)! - 1;
@@ -342,7 +342,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
 
   /** Ends all checks. Each server keeps its last known health. Safe to call twice. */
   async close(): Promise<void> {
-    this.#closed = true;
+    void this.#lifetime.close();
     this.#dueServers.clear();
     for (const server of this.#nodes.values()) server.cancel();
   }
@@ -387,7 +387,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
 
   /** Starts due checks, up to `maxConcurrent`. */
   #startDueChecks(): void {
-    if (this.#closed) return;
+    if (this.#lifetime.isClosed) return;
     for (const server of this.#dueServers) {
       if (this.#runningChecks >= this.#settings.maxConcurrent) return;
       this.#dueServers.delete(server);

@@ -4,13 +4,13 @@
  */
 import type { ReadyOptions } from '../../io/requests/ready-options.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
+import { InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
 import { systemRandom, isWorkerd, systemClock } from '../../base/core/system.ts';
 import { RendezvousHash } from '../../base/hashing/rendezvous.ts';
-import { onAbort, waitAtMost } from '../../base/waiting/index.ts';
+import { onAbort, waitAtMost, Lifetime } from '../../base/waiting/index.ts';
 import type { Balancer, Lease, PickView } from '../balancer/balancer.ts';
 import { ConsistentHashing } from '../balancer/consistent-hashing.ts';
 import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
@@ -128,7 +128,7 @@ export class ServerPool<Context = HttpRequest> {
   #listed: readonly ListedServer[] = [];
   /** The names under which each server is listed. Kept only for the user's gates. */
   #names = new Map<string, string[]>();
-  #closed: Promise<void> | undefined;
+  readonly #lifetime: Lifetime;
   /** The default strategy's count of the latest pick, on its way to `wrapLease`. The layers between cannot carry it. */
   #latestLoad: CountedLoad | undefined;
   /**
@@ -140,6 +140,7 @@ export class ServerPool<Context = HttpRequest> {
   /** @throws InvalidOptionError */
   constructor(options: PoolOptions<Context>, config: ServerPoolConfig<Context>) {
     const { name, checks, sticky, parseName = parseOrigin } = config;
+    this.#lifetime = new Lifetime(name);
     const { strategy = () => httpStrategy(sticky, this.clock, (load) => (this.#latestLoad = load)) } = config;
     const { servers, ejection = {}, signal, random = systemRandom } = options;
     const clock = (this.clock = options.clock ?? systemClock);
@@ -235,7 +236,7 @@ export class ServerPool<Context = HttpRequest> {
   }
 
   get isClosed(): boolean {
-    return this.#closed !== undefined;
+    return this.#lifetime.isClosed;
   }
 
   /** The time left for the first attempt. Only waiting in the queue can have reduced it. */
@@ -254,7 +255,7 @@ export class ServerPool<Context = HttpRequest> {
    * @throws NoServerError, ClosedError, or any other error of the balancer
    */
   pick(request: Context, picker: Picker<Context> = this.balancer, view?: PickView): ServerLease {
-    if (this.#closed !== undefined) throw new ClosedError(this.#name);
+    this.#lifetime.requireOpen();
     this.#startDueChecks?.();
     try {
       return this.wrapLease(picker.pick(request, view));
@@ -295,7 +296,7 @@ export class ServerPool<Context = HttpRequest> {
 
   /** Replaces the list of servers. @throws InvalidOptionError, ClosedError */
   setServers(servers: FixedServers): void {
-    if (this.#closed !== undefined) throw new ClosedError(this.#name);
+    this.#lifetime.requireOpen();
     const list = parseFixedServers(servers, this.#parseName);
     replaceNodes(this.#servers, this.#prepare(list));
     this.#onApplied(list);
@@ -346,7 +347,7 @@ export class ServerPool<Context = HttpRequest> {
    * `timeoutMs`. Idempotent.
    */
   close(): Promise<void> {
-    return (this.#closed ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {

@@ -5,7 +5,14 @@ import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError, QuorateE
 import { tryParseJson } from '../../base/core/json.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { parseRetryAfter } from '../../base/core/system.ts';
-import { checkSignal, markAsBackground, onDeadline, withAnySignal, withTimeout } from '../../base/waiting/index.ts';
+import {
+  checkSignal,
+  markAsBackground,
+  onDeadline,
+  withAnySignal,
+  withTimeout,
+  Lifetime,
+} from '../../base/waiting/index.ts';
 import { parseObject, readLines, readWhole, type JsonFields } from './responses.ts';
 import { describeCall, METHODS, pathOf, type ApiCall } from './calls.ts';
 import { errorOfResponse } from './errors.ts';
@@ -86,7 +93,7 @@ export class KubernetesClient implements AsyncDisposable {
   /** The request timeout. @internal */
   readonly timeoutMs: number;
   readonly #settings: ClientSettings;
-  readonly #closing = new AbortController();
+  readonly #lifetime = new Lifetime('the Kubernetes client');
 
   /** @internal */
   constructor(settings: ClientSettings) {
@@ -96,7 +103,7 @@ export class KubernetesClient implements AsyncDisposable {
 
   /** Aborts when the client is closed. @internal */
   get closed(): AbortSignal {
-    return this.#closing.signal;
+    return this.#lifetime.signal;
   }
 
   /**
@@ -147,8 +154,7 @@ export class KubernetesClient implements AsyncDisposable {
 
   /** Ends all calls and connections. First close everything that uses this client. Closing twice is harmless. */
   async close(): Promise<void> {
-    this.#closing.abort(new ClosedError('the Kubernetes client', { outcome: 'unknown' }));
-    this.#settings.connection.close();
+    await this.#lifetime.close(() => this.#settings.connection.close());
   }
 
   /** The same as {@link KubernetesClient.close}. */

@@ -1,13 +1,13 @@
 import { ignoreRejection } from '../../base/core/callback-results.ts';
 import type { Follower } from '../../base/waiting/feed.ts';
-import { checkSignal, Feed } from '../../base/waiting/index.ts';
+import { checkSignal, Feed, Lifetime } from '../../base/waiting/index.ts';
 import type { Endpoint } from './endpoint.ts';
 import type { EndpointSource, SourceOptions } from './member-source.ts';
 
 /** The open sources of a part that publishes its members. They end with the part. */
 export class Sources {
   readonly #feeds = new Set<Feed<readonly Endpoint[]>>();
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the source of endpoints');
 
   open(
     { signal }: SourceOptions,
@@ -17,7 +17,7 @@ export class Sources {
     const stop = (): void => void this.#feeds.delete(feed);
     const feed = new Feed<readonly Endpoint[]>({ newest, isKnown, signal: checkSignal(signal), stop });
     this.#feeds.add(feed);
-    if (this.#isClosed) feed.end();
+    if (this.#lifetime.isClosed) feed.end();
     return feed;
   }
 
@@ -31,7 +31,7 @@ export class Sources {
   }
 
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     for (const feed of this.#feeds) feed.end();
   }
 }

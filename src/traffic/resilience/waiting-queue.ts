@@ -3,7 +3,7 @@ import { LinkedMap } from '../../base/collections/linked-map.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { ClosedError, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
 import { checkNumber } from '../../base/core/options.ts';
-import { checkSignal, Deadlines, watchTimeout } from '../../base/waiting/index.ts';
+import { checkSignal, Deadlines, watchTimeout, Lifetime } from '../../base/waiting/index.ts';
 import type { WaitOptions } from './policy.ts';
 
 /** How many priorities there are: 0 to 7. */
@@ -35,11 +35,12 @@ export class WaitingQueue<Request, T> {
   readonly #waiting = Array.from({ length: PRIORITIES }, () => new LinkedMap<Waiter<Request, T>, Waiter<Request, T>>());
   readonly #deadlines: Deadlines<Waiter<Request, T>>;
   #length = 0;
-  #closed = false;
+  readonly #lifetime: Lifetime;
 
   /** @param name - the name of the queue in error messages */
   constructor(name: string, limit: number, timeoutMs: number, clock: Clock) {
     this.#name = name;
+    this.#lifetime = new Lifetime(name);
     this.#limit = limit;
     this.#timeoutMs = timeoutMs;
     this.#clock = clock;
@@ -136,12 +137,12 @@ export class WaitingQueue<Request, T> {
 
   /** Throws if the queue is closed. Call it even for a request that need not wait. @throws ClosedError @internal */
   checkOpen(): void {
-    if (this.#closed) throw new ClosedError(this.#name);
+    this.#lifetime.requireOpen();
   }
 
   /** Rejects all waiting and future requests. */
   close(): void {
-    this.#closed = true;
+    void this.#lifetime.close();
     this.#deadlines.close();
     for (const waiters of this.#waiting)
       for (const waiter of waiters.values()) this.#refuse(waiter, new ClosedError(this.#name));

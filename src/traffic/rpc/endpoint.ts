@@ -6,6 +6,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { MalformedError, QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { Transport } from '../../base/core/transport.ts';
+import { Lifetime } from '../../base/waiting/index.ts';
 import { transportStateOf } from '../../io/driver/transport-state.ts';
 import { ChannelRequests, RequestError } from '../../io/requests/request.ts';
 import { replyDroppedEnvelope, type RequestContext } from '../../io/requests/serve.ts';
@@ -37,9 +38,9 @@ declare module '../../io/driver/transport-state.ts' {
 /** The RPC state of one transport, for incoming and outgoing calls. One server and any number of clients share it. */
 export class Endpoint {
   readonly requests: ChannelRequests;
-  readonly #closing = new AbortController();
+  readonly #lifetime = new Lifetime('the RPC endpoint');
   /** Aborts when the endpoint closes. */
-  readonly closed = this.#closing.signal;
+  readonly closed = this.#lifetime.signal;
   /** The limit on the open calls of the server. Set by `serve`. */
   limit!: CallLimit;
   readonly #transport: Transport;
@@ -112,8 +113,7 @@ export class Endpoint {
     const state = transportStateOf(this.#transport);
     if (state.rpcEndpoint === this) state.rpcEndpoint = undefined;
     this.#streams?.stop();
-    this.#closing.abort();
-    await this.requests.close();
+    await this.#lifetime.close(() => this.requests.close());
   }
 
   /**

@@ -15,7 +15,7 @@ import {
 import { isPromise } from '../../base/core/callback-results.ts';
 import { systemClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
-import { waitAtMost } from '../../base/waiting/index.ts';
+import { waitAtMost, Lifetime } from '../../base/waiting/index.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import type { RequestContext } from '../../io/requests/serve.ts';
 import {
@@ -165,7 +165,7 @@ export class RpcServer implements AsyncDisposable {
   #pruneAt = PRUNE_THRESHOLD;
   #running = 0;
   #state: RpcServerStatus['state'] = 'open';
-  #closing: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the RPC server');
 
   /** @throws InvalidOptionError */
   constructor(options: RpcServerOptions) {
@@ -206,7 +206,7 @@ export class RpcServer implements AsyncDisposable {
   listen(transport: Transport, options: ListenOptions = {}): void {
     const { maxCalls } = checkOptionKeys('listen', options, 'maxCalls', this.warnOnce);
     const limit = new CallLimit(maxCalls, this.memory, CALL_BYTES);
-    if (this.#state !== 'open') throw new ClosedError('the RPC server');
+    this.#lifetime.requireOpen();
     const endpoint = Endpoint.of(transport, this.clock);
     endpoint.serve(this, limit);
     this.#callers.set(endpoint, new Set());
@@ -289,7 +289,7 @@ export class RpcServer implements AsyncDisposable {
     const call = parseCall(body, caller);
     const callers = this.#callers.get(endpoint);
     if (callers?.has(caller.from) === false) this.#addCaller(callers, caller.from, endpoint);
-    if (this.#state !== 'open') this.#notifiedPeers.get(endpoint)?.delete(caller.from);
+    if (this.#lifetime.isClosed) this.#notifiedPeers.get(endpoint)?.delete(caller.from);
     const [{ limit }, isStream] = [endpoint, call.stream !== undefined];
     const refusal = call.input instanceof UndecodedInput ? call.input.error : limit.refusalOf(isStream, call.from);
     if (refusal !== undefined) {
@@ -415,7 +415,7 @@ export class RpcServer implements AsyncDisposable {
   close(options: CloseOptions = {}): Promise<void> {
     checkOptionKeys('close', options, 'timeoutMs', this.warnOnce);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, integer: false });
-    return (this.#closing ??= this.#close(timeoutMs));
+    return this.#lifetime.close(() => this.#close(timeoutMs));
   }
 
   async #close(timeoutMs: number): Promise<void> {

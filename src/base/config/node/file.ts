@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { InvalidOptionError, isQuorateError } from '../../core/errors.ts';
 import { checkOptionKeys } from '../../core/options.ts';
 import { reasonOf } from '../../core/reason.ts';
+import { Lifetime } from '../../waiting/index.ts';
 import { ConfigError } from '../config-error.ts';
 import type { ConfigLayer, ConfigSource, ConfigSourceListener } from '../source.ts';
 import { groupByName } from '../tree.ts';
@@ -181,7 +182,7 @@ export class FileWatcher {
    * watcher.
    */
   readonly #watchers = new Map<string, FSWatcher>();
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the file watcher');
 
   constructor(path: string, listener: ConfigSourceListener) {
     this.#path = resolve(path);
@@ -191,7 +192,7 @@ export class FileWatcher {
   /** Resolves the folders again and updates the watchers. Call it before each read, so that no change is missed. */
   async refresh(): Promise<void> {
     // A folder created while the watchers were being opened fires no event, so repeat until no new folder appears.
-    for (let i = 0; i < MAX_LINKS && !this.#isClosed; i++) {
+    for (let i = 0; i < MAX_LINKS && !this.#lifetime.isClosed; i++) {
       const folders = await foldersOf(this.#path);
       // Reopen all watchers: a recreated folder may reuse the inode number, while its old watcher no longer fires.
       if (i === 0) this.#unwatch();
@@ -201,7 +202,7 @@ export class FileWatcher {
 
   /** Watches these folders and no others; returns whether there were new ones. */
   #syncWatchers(folders: ReadonlyMap<string, WatchedFolder>): boolean {
-    if (this.#isClosed) return false;
+    if (this.#lifetime.isClosed) return false;
     const opened = Array.from(folders).filter(([key, folder]) => !this.#watchers.has(key) && this.#open(key, folder));
     for (const [key, watcher] of this.#watchers) {
       if (folders.has(key)) continue;
@@ -235,7 +236,7 @@ export class FileWatcher {
   }
 
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     this.#unwatch();
   }
 

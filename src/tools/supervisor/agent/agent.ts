@@ -8,7 +8,7 @@ import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { checkSignal, holdProcess, sleep } from '../../../base/waiting/index.ts';
+import { checkSignal, holdProcess, sleep, Lifetime } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { lock } from './lock.ts';
 import type { PartCommand } from '../../inspect/part.ts';
@@ -95,14 +95,12 @@ export class Agent implements AsyncDisposable {
   #cancelTick: Cancel = () => {};
   #isDetaching = false;
   #unlocked: Promise<void> | undefined;
-  /** Whether `close` was called. `#closing` is assigned too late for the first tick that `close` runs. */
-  #isClosing = false;
   #problem: string | null = null;
   /** The last reported problem, kept while it persists so that it is reported only once. */
   #lastReportedProblem: string | null = null;
   #lastPublishedJson = '';
   #lastStates: ReadonlyMap<string, string> = new Map();
-  #closing: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the agent');
 
   /** @internal */
   constructor(directory: string, settings: AgentSettings, unlock: () => Promise<void>) {
@@ -191,14 +189,14 @@ export class Agent implements AsyncDisposable {
 
   #checkPrograms(): void {
     for (const [name, program] of this.#programs) {
-      if (!this.#isClosing && program.takeArrivedVersion()) this.#supervision.restart(name, this.#clock.now());
+      if (!this.#lifetime.isClosed && program.takeArrivedVersion()) this.#supervision.restart(name, this.#clock.now());
       const isReady = program.poll(this.#settings.outputBytes);
       if (program.run !== null) this.#supervision.ready(name, isReady);
     }
   }
 
   #advanceUpgrade(): void {
-    if (this.#isClosing) return;
+    if (this.#lifetime.isClosed) return;
     this.#assignments.advanceUpgrade(this.#rolloutMembers());
     this.#assign();
   }
@@ -206,7 +204,8 @@ export class Agent implements AsyncDisposable {
   #advanceOptionsChange(): void {
     // Wait for the first readiness checks. A program that wrongly appears unready would be restarted without regard to
     // quorum.
-    if (this.#isClosing || [...this.#programs.values()].some(({ awaitsFirstProbe }) => awaitsFirstProbe)) return;
+    if (this.#lifetime.isClosed || [...this.#programs.values()].some(({ awaitsFirstProbe }) => awaitsFirstProbe))
+      return;
     this.#assignments.advanceChange(this.#rolloutMembers());
     this.#assign();
   }
@@ -363,7 +362,7 @@ export class Agent implements AsyncDisposable {
   async ready(options?: CallOptions): Promise<void> {
     const signal = checkSignal(checkOptionKeys('ready', options, 'signal')?.signal);
     for (;;) {
-      if (this.#closing !== null || this.#isDetaching) throw new ClosedError('the agent');
+      if (this.#lifetime.isClosed || this.#isDetaching) throw new ClosedError('the agent');
       const { programs } = this.status();
       const failed = programs.find(({ state }) => state === 'failed');
       if (failed !== undefined)
@@ -441,7 +440,7 @@ export class Agent implements AsyncDisposable {
   setPrograms(programs: Record<string, ProgramOptions>, versions: Record<string, string>, deployed?: string): void;
   setPrograms(programs: Record<string, ProgramOptions>, versions?: Record<string, string>, deployed?: string): void {
     const desiredPrograms = checkPrograms(programs);
-    if (this.#reportIfEnded() || this.#isClosing) return;
+    if (this.#reportIfEnded() || this.#lifetime.isClosed) return;
     if (versions === undefined) this.#assignments.set(desiredPrograms);
     else {
       writeJson(join(this.#directory, ASSIGNED_FILE), programs, PRIVATE_MODE);
@@ -454,12 +453,11 @@ export class Agent implements AsyncDisposable {
 
   /** Stops all programs, and resolves when all their processes have ended. Closing twice is harmless. */
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {
     if (this.#isDetaching) return this.leave();
-    this.#isClosing = true;
     this.#setDesiredPrograms([]);
     this.#tick();
     while (this.#supervision.names.length > 0) {

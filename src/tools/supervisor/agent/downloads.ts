@@ -2,10 +2,11 @@ import { createHash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
+import { asRefusal } from '../../../base/core/interruption.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { linkAbort, retryTemporary, unlessAborted, withTimeout } from '../../../base/waiting/index.ts';
+import { linkAbort, retryTemporary, unlessAborted, withTimeout, Lifetime } from '../../../base/waiting/index.ts';
 import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.ts';
 import { download, flush, isWorthRetrying, unpack } from './archive.ts';
 import { checkVersion } from './options.ts';
@@ -31,7 +32,7 @@ export class Downloads {
    * its own leftovers, and agents that share a versions folder do not collide.
    */
   readonly #tempFolderName: string;
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the agent');
   #queueTail: Promise<void> = Promise.resolve();
 
   constructor(directory: string, versions: string | null) {
@@ -50,7 +51,7 @@ export class Downloads {
     const versions = requireVersions(this.#versions);
     const folder = join(versions, checkVersion(version));
     const controller = new AbortController();
-    const removeAbortListeners = linkAbort(controller, [signal, this.#closed.signal]);
+    const removeAbortListeners = linkAbort(controller, [signal, this.#lifetime.signal]);
     const fetched = this.#queueTail.then(async () => {
       controller.signal.throwIfAborted();
       if (!existsSync(folder)) await install(source, folder, join(versions, this.#tempFolderName), controller.signal);
@@ -58,13 +59,17 @@ export class Downloads {
       await nodeFileLayer.syncDirectory(versions, 'metadata-file');
     });
     this.#queueTail = fetched.then(removeAbortListeners, removeAbortListeners);
-    await unlessAborted(fetched, controller.signal);
+    try {
+      await unlessAborted(fetched, controller.signal);
+    } catch (error) {
+      // A download that `close` cuts short installs nothing.
+      throw error === this.#lifetime.signal.reason ? asRefusal(error) : error;
+    }
   }
 
   /** Ends all downloads, and removes their files. */
   close(): Promise<void> {
-    this.#closed.abort(new ClosedError('the agent'));
-    return this.#queueTail;
+    return this.#lifetime.close(() => this.#queueTail);
   }
 }
 

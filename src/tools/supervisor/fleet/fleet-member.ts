@@ -4,10 +4,9 @@
  * which drives rollouts.
  */
 import { copyData } from '../../../base/core/copy-data.ts';
-import { ClosedError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
-import { backOffMs, sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
+import { backOffMs, sleepInBackground, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
 import { Election } from '../../../services/coordination/recipes/election.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';
@@ -61,7 +60,7 @@ export class FleetMember implements AsyncDisposable {
   readonly commands: Readonly<Record<string, PartCommand>>;
   readonly #options: Required<FleetMemberOptions>;
   readonly #entries = new Map<string, Entry>();
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the membership in the fleet');
   readonly #loops: Promise<unknown>;
   readonly #fetches: HostFetches;
   /**
@@ -109,7 +108,7 @@ export class FleetMember implements AsyncDisposable {
 
   /** Repeats an action with backoff until the member is closed. */
   async #repeatUntilClosed(action: () => Promise<void>): Promise<void> {
-    const { signal } = this.#closed;
+    const { signal } = this.#lifetime;
     const { clock } = this.#options.store;
     for (let attempts = 1; !signal.aborted; attempts++) {
       const startedAt = clock.now();
@@ -129,7 +128,7 @@ export class FleetMember implements AsyncDisposable {
   #watchStore(): Promise<void> {
     const { store, prefix } = this.#options;
     return this.#repeatUntilClosed(async () => {
-      for await (const event of store.watch(prefix, { signal: this.#closed.signal })) {
+      for await (const event of store.watch(prefix, { signal: this.#lifetime.signal })) {
         if (event.type === 'resync') this.#entries.clear();
         if (event.type === 'resync') for (const entry of event.entries) this.#entries.set(entry.key, entry);
         else if (event.type === 'put') this.#entries.set(event.entry.key, event.entry);
@@ -145,7 +144,7 @@ export class FleetMember implements AsyncDisposable {
   /** Downloads a version that was deployed while this host was offline. */
   #downloadMissing(): Promise<void> {
     const { agent } = this.#options;
-    const { signal } = this.#closed;
+    const { signal } = this.#lifetime;
     return this.#repeatUntilClosed(async () => {
       const missing = this.#missingDownload;
       if (missing === undefined) return;
@@ -182,7 +181,7 @@ export class FleetMember implements AsyncDisposable {
   /** Publishes the programs' status for as long as this agent lives. */
   #publishStatus(): Promise<void> {
     const { store, prefix, host, ttlMs, report: onError } = this.#options;
-    const { signal } = this.#closed;
+    const { signal } = this.#lifetime;
     return this.#repeatUntilClosed(async () => {
       await using session = await store.openSession({ ttlMs, signal, onError });
       for (
@@ -219,7 +218,7 @@ export class FleetMember implements AsyncDisposable {
   /** Campaigns for the controller role, and drives upgrades and plan changes while elected. */
   #runElection(): Promise<void> {
     const { store, name, host, ttlMs, report: onError } = this.#options;
-    const { signal } = this.#closed;
+    const { signal } = this.#lifetime;
     return this.#repeatUntilClosed(async () => {
       // Two controllers do no harm, because each writes only if the record is unchanged.
       const election = new Election(store, `fleet-${name}`, { owner: host, ttlMs, onError, unsafe: true });
@@ -229,7 +228,7 @@ export class FleetMember implements AsyncDisposable {
   }
 
   async #control(shouldControl: () => boolean): Promise<void> {
-    const { signal } = this.#closed;
+    const { signal } = this.#lifetime;
     const controller = new Controller(this.#options);
     try {
       for (; shouldControl() && !signal.aborted; await sleepInBackground(this.#options.store.clock, POLL_MS, signal)) {
@@ -250,7 +249,7 @@ export class FleetMember implements AsyncDisposable {
    * agents notice only after `ttlMs`.
    */
   async close(): Promise<void> {
-    this.#closed.abort(new ClosedError('the membership in the fleet'));
+    void this.#lifetime.close();
     this.#fetches.close();
     await waitAtMost({ clock: this.#options.store.clock, timeoutMs: CLOSE_MS }, this.#loops);
   }

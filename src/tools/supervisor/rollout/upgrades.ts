@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { describeValue, QuorateError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import type { Report } from '../../../base/core/report.ts';
-import { withTimeout } from '../../../base/waiting/index.ts';
+import { withTimeout, Lifetime } from '../../../base/waiting/index.ts';
 import {
   GATE_WAIT_PREFIX,
   Rollout,
@@ -118,7 +118,7 @@ export function isInProgress(rollout: RolloutRecord | null | undefined): boolean
 export class Upgrades {
   readonly #rules: UpgradeRules;
   readonly #clock: Clock;
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the upgrade');
   readonly #rollout: Rollout | null;
   readonly #report: Report;
   readonly #subject: string;
@@ -172,7 +172,7 @@ export class Upgrades {
 
   /** Aborts any pending gate call. */
   close(): void {
-    this.#closed.abort();
+    void this.#lifetime.close();
   }
 
   /** Calls the gate if a call is due and a ready member runs the new version. */
@@ -193,7 +193,7 @@ export class Upgrades {
   }
 
   async #callGate(gate: Gate, version: string): Promise<[Measure, failure?: string]> {
-    const { signal } = this.#closed;
+    const { signal } = this.#lifetime;
     const controller = new AbortController();
     const timeoutOptions = {
       clock: this.#clock,

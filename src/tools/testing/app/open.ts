@@ -2,7 +2,7 @@ import type { Database } from '../../../io/sql/database.ts';
 import type { App } from '../../../services/app/app.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { onAbort } from '../../../base/waiting/index.ts';
+import { onAbort, Lifetime } from '../../../base/waiting/index.ts';
 import { defineState, type AnyState } from '../../../replication/state/define.ts';
 import { Members } from '../state/members.ts';
 import { faultControls } from '../state/open-cluster.ts';
@@ -160,15 +160,16 @@ function createTestApp(
       world.close();
     }
   };
-  let closing: Promise<void> | undefined;
+  const lifetime = new Lifetime('the test app');
+  let isAbandoned = false;
   const abandon = (): void => {
-    closing = Promise.resolve();
+    isAbandoned = true;
     driver.halt();
     world.removeHooks();
     restore();
   };
   const unwatch = timedOut ? onAbort(timedOut, abandon) : onTestTimeout(abandon);
-  const close = (): Promise<void> => closing?.catch(() => {}) ?? (closing = closeAll());
+  const close = (): Promise<void> => (isAbandoned ? Promise.resolve() : lifetime.close(closeAll));
   return {
     ...faultControls(world, members),
     ids: world.settings.ids,

@@ -1,6 +1,7 @@
 /** The fixture that the conformance cases for coordination stores share. */
 import type { Clock } from '../../../base/core/clock.ts';
 import { systemClock } from '../../../base/core/system.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
 import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.ts';
 import { assert, type ConformanceCase } from './case.ts';
@@ -54,7 +55,7 @@ export class StoreFixture {
   readonly maxExpiryDelayMs: number;
   readonly #storage: StorePlace;
   readonly #stores: CoordinationStore[] = [];
-  readonly #closing = new AbortController();
+  readonly #lifetime = new Lifetime('the fixture');
 
   constructor(storage: StorePlace, { ttlMs = 1000, maxExpiryDelayMs = 5000 }: Omit<StoreSetup, 'place'>) {
     this.#storage = storage;
@@ -80,14 +81,14 @@ export class StoreFixture {
 
   /** Starts watching a prefix, and resolves after the initial listing. */
   async watch(store: CoordinationStore, prefix: string): Promise<WatchRecorder> {
-    const watcher = new WatchRecorder(store.watch(prefix, { signal: this.#closing.signal }));
+    const watcher = new WatchRecorder(store.watch(prefix, { signal: this.#lifetime.signal }));
     await watcher.until(() => watcher.events.length > 0, 'a watch to emit its first event');
     return watcher;
   }
 
   /** Closes everything. */
   async end(): Promise<void> {
-    this.#closing.abort();
+    void this.#lifetime.close();
     await Promise.allSettled(this.#stores.map((store) => store.close()));
     await this.#storage.remove?.();
   }

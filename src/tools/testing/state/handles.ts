@@ -5,6 +5,7 @@
 import { QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { pickOptions } from '../../../base/core/options.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { CallSettings } from '../../../replication/state/caller.ts';
 import { openClient } from '../../../replication/state/client.ts';
 import type { AnyState, Calls, LocalQueries } from '../../../replication/state/define.ts';
@@ -126,8 +127,8 @@ export function openTestClient<State extends AnyState>(world: World, id: NodeId,
   });
   const wrap = (calls: object): Calls<State> =>
     clockDrivingCalls(world, state, (name, args) => (calls as Functions)[name]!(...args));
-  let closing: Promise<void> | undefined;
-  const close = (): Promise<void> => (closing ??= driver.call(client.close().finally(() => transport.close())));
+  const lifetime = new Lifetime('the test client');
+  const close = (): Promise<void> => lifetime.close(() => driver.call(client.close().finally(() => transport.close())));
   return {
     id,
     state: wrap(client.state),

@@ -2,9 +2,9 @@
  * Manages the members of a test cluster: starts and stops them, finds the leader, and waits for them to catch up.
  * `World` is their shared simulated environment.
  */
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { sleep } from '../../../base/waiting/index.ts';
+import { sleep, Lifetime } from '../../../base/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.ts';
 import type { World } from './world.ts';
@@ -42,7 +42,7 @@ export class Members<Process extends Member = Member> {
   readonly #world: World;
   /** The starts and stops in progress. */
   readonly #pendingStartsAndStops = new Set<Promise<unknown>>();
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the test cluster');
 
   constructor(world: World, create: (id: NodeId) => Process) {
     this.#world = world;
@@ -54,7 +54,7 @@ export class Members<Process extends Member = Member> {
   }
 
   get isClosed(): boolean {
-    return this.#isClosed;
+    return this.#lifetime.isClosed;
   }
 
   /** The current leader: the member that a majority can reach and recognizes as leader. */
@@ -69,7 +69,7 @@ export class Members<Process extends Member = Member> {
 
   /** @throws ClosedError */
   checkOpen(): void {
-    if (this.#isClosed) throw new ClosedError('the test cluster');
+    this.#lifetime.requireOpen();
   }
 
   /** @throws InvalidOptionError for an unknown id */
@@ -138,7 +138,7 @@ export class Members<Process extends Member = Member> {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     await Promise.allSettled(this.#pendingStartsAndStops);
     await Promise.all(this.running.map((member) => member.crash()));
   }

@@ -1,6 +1,7 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkList, checkNumber } from '../../../base/core/options.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { RandomFaults } from './faults.ts';
 import { memberHandle, openTestClient, type TestClient } from './handles.ts';
@@ -46,8 +47,8 @@ export async function openTestCluster<State extends AnyState>(
   const closeAll = async (): Promise<void> => {
     await Promise.all([members.close(), ...clients.map((openedClient) => openedClient.close())]);
   };
-  let closing: Promise<void> | undefined;
-  const close = (): Promise<void> => (closing ??= driver.call(closeAll()).finally(() => driver.close()));
+  const lifetime = new Lifetime('the test cluster');
+  const close = (): Promise<void> => lifetime.close(() => driver.call(closeAll()).finally(() => driver.close()));
   const defaultClient = client<State>();
   return {
     ...createTestTime(world),

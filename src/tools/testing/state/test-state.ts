@@ -1,3 +1,4 @@
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { memberHandle, type TestMember } from './handles.ts';
 import { MemberProcess } from './member-process.ts';
@@ -40,8 +41,8 @@ export async function openTestState<State extends AnyState>(
   const member = members.all[0]!;
   await driver.call(members.open());
 
-  let closing: Promise<void> | undefined;
-  const close = (): Promise<void> => (closing ??= driver.call(members.close()).finally(() => driver.close()));
+  const lifetime = new Lifetime('the test state');
+  const close = (): Promise<void> => lifetime.close(() => driver.call(members.close()).finally(() => driver.close()));
   const restart = async <Next extends AnyState>(next = member.definition as Next): Promise<TestState<Next>> => {
     members.checkOpen();
     checkDefinition(next);

@@ -1,6 +1,7 @@
 /** Advances a test's virtual clock automatically, for as long as the test is waiting for something. */
 import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { Timeline } from './timeline.ts';
 
 /** Options of `run` of a test state or a test cluster. */
@@ -44,7 +45,7 @@ export class TimeDriver {
   /** A short wait that lets a change reach the readers of watches; see `follow`. */
   #delivery: Wait | null = null;
   #isDriving = false;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the test cluster');
   #isHalted = false;
   /**
    * Posts the message that starts the next step. `pauseUntil` replaces this function, so that ordinary steps need no
@@ -98,7 +99,7 @@ export class TimeDriver {
   }
 
   #deliver(): void {
-    if (this.#waitingReaderCount === 0 || this.#isClosed || this.#isHalted) return;
+    if (this.#waitingReaderCount === 0 || this.#lifetime.isClosed || this.#isHalted) return;
     this.#delivery = {
       kind: 'advance',
       until: this.#timeline.clock.now() + DELIVERY_MS,
@@ -128,7 +129,7 @@ export class TimeDriver {
 
   /** Rejects all pending waits. */
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     this.rejectAll(new ClosedError('the test cluster'));
   }
 
@@ -144,7 +145,7 @@ export class TimeDriver {
     work?.then(resolve, reject);
     if (!this.#isHalted) this.#waits.add(wait);
     if (kind === 'call' || kind === 'run') this.#timeline.recordActivity();
-    if (this.#isClosed) this.close();
+    if (this.#lifetime.isClosed) this.close();
     else if (!this.#isDriving) void this.#drive();
     return promise.finally(() => {
       this.#waits.delete(wait);

@@ -3,6 +3,7 @@
  * base class that re-evaluates `allows` and updates the inner balancer.
  */
 import { checkSync } from '../../../base/core/callback-results.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { HealthSource } from '../../health/health-source.ts';
 import type { Balancer } from '../balancer.ts';
 import { DOWN, MAINTENANCE, STARTING, type Reasons } from '../reasons.ts';
@@ -52,7 +53,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   readonly #releases = new Map<string, (() => void) | undefined>();
   /** Renamed servers whose checks begin at the next pick, by when the program may have added them under another name. */
   readonly #awaitingChecks = new Set<string>();
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the health gate');
   readonly #source: HealthSource | undefined;
   readonly #endsEjections: boolean;
   readonly #unsubscribe: readonly ((() => void) | undefined)[];
@@ -99,7 +100,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
   }
 
   #startChecks(node: string, names: readonly string[]): void {
-    if (!this.#isClosed) this.#releases.set(node, this.#source?.retain?.(names));
+    if (!this.#lifetime.isClosed) this.#releases.set(node, this.#source?.retain?.(names));
   }
 
   /** Marks a server as healthy or unhealthy. Ignored for unknown servers. */
@@ -143,7 +144,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
 
   /** Unsubscribes from the source. Each server keeps its last known health. Safe to call twice. */
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     for (const unsubscribe of this.#unsubscribe) unsubscribe?.();
   }
 

@@ -15,7 +15,7 @@ import { resolveOnError, reporter, type ReportOptions } from '../../../base/core
 import { systemClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { HashRing } from '../../../base/hashing/ring.ts';
-import { onAbort } from '../../../base/waiting/index.ts';
+import { onAbort, Lifetime } from '../../../base/waiting/index.ts';
 import { checkMember } from '../../../io/driver/members.ts';
 import { ChannelRequests } from '../../../io/requests/request.ts';
 import type { RequestContext } from '../../../io/requests/serve.ts';
@@ -141,7 +141,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   #invalidations = 0;
   /** The wait for the first member list. All deletes share it, so a discovery outage delays them only once. */
   #firstListWait: Promise<void> | undefined;
-  #closed: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the fleet cache');
   /** Whether `close` has finished waiting, so that no delete is sent or received. */
   #hasLeft = false;
 
@@ -154,7 +154,7 @@ export class FleetCache<Value> implements AsyncDisposable {
     checkOptionKeys('FleetCache', options, `${CACHE_KEYS} transport members channelName hotTtlMs ownerTimeoutMs`);
     this.#report = reporter(options, 'a fleet cache could not load a value or reach a member');
     const onError = (error: unknown): void => {
-      if (this.#closed === undefined) this.#report(error); // after `close`, all requests fail
+      if (!this.#lifetime.isClosed) this.#report(error); // after `close`, all requests fail
     };
     if ((options.ttlMs as unknown) === undefined)
       throw new InvalidOptionError(
@@ -323,7 +323,7 @@ export class FleetCache<Value> implements AsyncDisposable {
    * `closed`. Safe to call twice.
    */
   async close(): Promise<void> {
-    await (this.#closed ??= this.#close());
+    await this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {

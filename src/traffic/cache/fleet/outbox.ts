@@ -1,7 +1,7 @@
 /** The deletes that one peer of a `FleetCache` has not confirmed, and their delivery. */
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { backOffMs, sleep, withTimeout } from '../../../base/waiting/index.ts';
+import { backOffMs, sleep, withTimeout, Lifetime } from '../../../base/waiting/index.ts';
 
 /** A peer that has missed more deletes than this clears its whole cache instead. */
 export const MAX_KEYS = 1000;
@@ -57,7 +57,7 @@ export class Outbox {
   #failure: Failure | null = null;
   /** Whether the peer has timed out, and sent nothing since. */
   #isUnresponsive = false;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the outbox');
 
   constructor(options: OutboxOptions) {
     this.#options = options;
@@ -74,7 +74,7 @@ export class Outbox {
 
   /** Resolves when the peer has confirmed these keys, or an attempt to send them has failed. */
   send(keys: Keys): Promise<void> {
-    if (this.#isClosed) return Promise.resolve();
+    if (this.#lifetime.isClosed) return Promise.resolve();
     this.#add(keys, MAX_PENDING);
     const { promise } = (this.#waiters ??= Promise.withResolvers<void>());
     if (!this.#isSending) void this.#drain();
@@ -88,7 +88,7 @@ export class Outbox {
 
   /** Stops retries and reports. Keys whose callers are waiting still get their attempt. */
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     this.#cancelRetry?.();
   }
 
@@ -105,12 +105,12 @@ export class Outbox {
       this.#pending = new Set();
       this.#waiters = undefined;
       this.#failure = await this.#attempt(keys);
-      if (this.#failure !== null && !this.#isClosed) this.#options.onError(this.#failure.error);
+      if (this.#failure !== null && !this.#lifetime.isClosed) this.#options.onError(this.#failure.error);
       waiters?.resolve();
     } while (this.#waiters !== undefined);
     this.#isSending = false;
     const { clock, random, onIdle } = this.#options;
-    if (this.#failure !== null && !this.#isClosed)
+    if (this.#failure !== null && !this.#lifetime.isClosed)
       this.#cancelRetry = clock.after(backOffMs(BACK_OFF, 1, random), () => void this.#drain());
     onIdle();
   }

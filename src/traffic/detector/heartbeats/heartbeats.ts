@@ -3,7 +3,7 @@
  * events, a `run` is one incarnation of a peer's process, from start to exit.
  */
 import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import type { Log } from '../../../base/core/log.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
@@ -18,7 +18,7 @@ import {
 import { processOfWorkerThread, systemClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { formatGpid, parseGpidFields, type Gpid, type WithGpidOrText } from '../../../base/id/gpid.ts';
-import { holdProcessUntil } from '../../../base/waiting/index.ts';
+import { holdProcessUntil, Lifetime } from '../../../base/waiting/index.ts';
 import { Driver } from '../../../io/driver/driver.ts';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
 import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
@@ -139,7 +139,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   readonly #stopAnnounced = Promise.withResolvers<void>();
   /** Set by `stop`. Connections that close afterwards cause no suspicion. */
   #isStopping = false;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('this Heartbeats object');
   #failed: QuorateError | null = null;
 
   /**
@@ -296,7 +296,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    * peer is suspected.
    */
   async stop(): Promise<void> {
-    if (this.#isClosed) return;
+    if (this.#lifetime.isClosed) return;
     this.#isStopping = true;
     this.#command({ type: 'stop' });
     return holdProcessUntil(this.#clock, this.#stopAnnounced.promise);
@@ -316,13 +316,13 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   }
 
   #command(command: HeartbeatCommand): void {
-    if (this.#isClosed) throw new ClosedError('this Heartbeats object');
+    this.#lifetime.requireOpen();
     this.#driver.input({ type: 'command', command });
   }
 
   #end(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
+    if (this.#lifetime.isClosed) return;
+    void this.#lifetime.close();
     this.#stopListening();
     this.#driver.close();
     this.#stopAnnounced.resolve();

@@ -4,7 +4,7 @@ import { isIP, type Socket, type TcpSocketConnectOpts } from 'node:net';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
 import type { Clock } from '../../../base/core/clock.ts';
 import { TimeoutError } from '../../../base/core/errors.ts';
-import { Deadlines, onDeadline } from '../../../base/waiting/index.ts';
+import { Deadlines, onDeadline, Lifetime } from '../../../base/waiting/index.ts';
 import type { PooledServer } from '../server.ts';
 import { asStream, ResetTolerantSocket } from './reset-tolerant-socket.ts';
 
@@ -33,7 +33,7 @@ export class Agents {
   /** The idle deadline of each connection; `Infinity` while it is in use. */
   readonly #idleUntil = new Map<Socket, number>();
   readonly #deadlines: Deadlines<Socket>;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the connection pool');
 
   constructor(settings: AgentSettings) {
     this.settings = settings;
@@ -51,7 +51,7 @@ export class Agents {
 
   /** Schedules an idle connection to close after `ms`. Returns `false` if it must not be pooled at all. */
   markIdle(socket: Socket, ms: number): boolean {
-    if (ms <= 0 || this.#isClosed) return false;
+    if (ms <= 0 || this.#lifetime.isClosed) return false;
     const deadline = this.settings.clock.now() + ms;
     this.#idleUntil.set(socket, deadline);
     this.#deadlines.add(socket, deadline);
@@ -73,7 +73,7 @@ export class Agents {
 
   /** Closes the idle connections and stops pooling. */
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     this.#deadlines.close();
     for (const socket of this.#idleUntil.keys()) if (this.isIdle(socket)) socket.destroy();
   }

@@ -6,7 +6,7 @@ import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/cor
 import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { onDeadline, sleep, soon, waitAtMost } from '../../../base/waiting/index.ts';
+import { onDeadline, sleep, soon, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import { addWork } from '../../../base/waiting/work.ts';
 
@@ -89,7 +89,7 @@ export class GracefulServer implements AsyncDisposable {
   readonly #stopped = new AbortController();
   #state: GracefulServerStatus['state'] = 'open';
   #acceptedCount = 0;
-  #closing: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the HTTP server');
   #stopSweeping: Cancel | undefined;
 
   /** @throws InvalidOptionError */
@@ -138,7 +138,7 @@ export class GracefulServer implements AsyncDisposable {
    * closed, and requests whose response had not started are reported as errors. Safe to call twice.
    */
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   /** The same as {@link GracefulServer.close}. */

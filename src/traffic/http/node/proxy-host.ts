@@ -7,7 +7,7 @@ import { ClosedError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkTlsKeys, pickOptions } from '../../../base/core/options.ts';
 import { createWarnOnce, resolveOnError, reporter, type WarnOnce } from '../../../base/core/report.ts';
 import { canonicalIp } from '../../../base/id/ip.ts';
-import { Deadlines, onAbort, waitAtMost } from '../../../base/waiting/index.ts';
+import { Deadlines, onAbort, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import { checkServerName } from '../../../io/client/tls.ts';
 import { trustedProxies } from '../../balancer/keys/client-address.ts';
 import type { HttpRequest } from '../../balancer/keys/http-request.ts';
@@ -55,7 +55,6 @@ export class ProxyHost {
   readonly warnOnce: WarnOnce;
   readonly requestHeaders: ((request: IncomingMessage) => ParsedHeaderChanges) | undefined;
   readonly responseHeaders: ((answer: IncomingMessage, request: IncomingMessage) => ParsedHeaderChanges) | undefined;
-  isClosing = false;
   /** Client information, cached per connection. */
   readonly #clients = new WeakMap<Socket, ProxyClient>();
   readonly #isTrustedProxy: (address: string) => boolean;
@@ -70,7 +69,7 @@ export class ProxyHost {
   readonly #exchanges = new OpenList<ProxiedRequest>();
   readonly #upgrades = new OpenList<ProxiedRequest>();
   #whenIdle = (): void => {};
-  #closed: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the reverse proxy');
 
   constructor(options: ReverseProxyOptions) {
     checkOptionKeys('reverseProxy', options, OPTION_KEYS);
@@ -193,11 +192,14 @@ export class ProxyHost {
   }
 
   close(): Promise<void> {
-    return (this.#closed ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
+  }
+
+  get isClosing(): boolean {
+    return this.#lifetime.isClosed;
   }
 
   async #close(): Promise<void> {
-    this.isClosing = true;
     this.#unwatch?.();
     const idle = Promise.withResolvers<void>();
     this.#whenIdle = idle.resolve;

@@ -3,7 +3,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, OverloadedError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { Deadlines, onDeadline, timerBackup, watchTimeout } from '../../../base/waiting/index.ts';
+import { Deadlines, onDeadline, timerBackup, watchTimeout, Lifetime } from '../../../base/waiting/index.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { KeyedNumbers } from './keyed-numbers.ts';
 
@@ -68,7 +68,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   #queued = 0;
   #passedCount = 0;
   #refusedCount = 0;
-  #closed = false;
+  readonly #lifetime = new Lifetime('the leaky queue');
 
   /** @throws InvalidOptionError */
   constructor(options: LeakyQueueOptions) {
@@ -101,7 +101,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
   async run<T>(task: Task<T>, options?: CallOptions): Promise<T> {
     const signal = signalOf(options);
     const { key = '' } = options ?? {};
-    if (this.#closed) throw new ClosedError('the leaky queue');
+    this.#lifetime.requireOpen();
     this.#releaseMissed(key);
     if (!this.#tryPassNow(key)) await this.#wait(key, signal);
     this.#passedCount++;
@@ -115,7 +115,7 @@ export class LeakyQueue implements Policy, AsyncDisposable {
 
   /** Rejects waiting and later calls with the code `closed`. Safe to call twice. */
   close(): Promise<void> {
-    this.#closed = true;
+    void this.#lifetime.close();
     this.#deadlines.close();
     for (const queue of this.#queues.values())
       for (const { reject } of queue.values()) reject(new ClosedError('the leaky queue'));

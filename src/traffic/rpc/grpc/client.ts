@@ -1,6 +1,7 @@
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
 import { parseAddress } from '../../../base/core/address.ts';
-import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
 import { isRecord } from '../../../base/core/members.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
@@ -51,7 +52,7 @@ export class GrpcClient implements AsyncDisposable {
   readonly #connections: Connections;
   readonly #streams: OpenCalls<ClientStream>;
   readonly #servers: RpcServerList;
-  #closing: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the gRPC client');
 
   /** @throws InvalidOptionError */
   constructor(options: GrpcClientOptions) {
@@ -97,7 +98,7 @@ export class GrpcClient implements AsyncDisposable {
       sender: { request: (attempt) => this.#request(attempt, targets.get(attempt.call.method)!) },
       health: this.#servers,
       onNoServer: () => {
-        this.#checkOpen(); // throwing here ends a call that is waiting for a server
+        this.#lifetime.requireOpen(); // throwing here ends a call that is waiting for a server
         this.#servers.restoreAll();
       },
     };
@@ -110,7 +111,7 @@ export class GrpcClient implements AsyncDisposable {
   /** Returns the current state and counts. */
   status(): GrpcClientStatus {
     return {
-      state: this.#closing === undefined ? 'open' : 'closed',
+      state: this.#lifetime.isClosed ? 'closed' : 'open',
       calls: this.#streams.size,
       connections: this.#connections.size,
       servers: this.#options.balancer.nodes.map((address) => this.#connections.statusOf(address)),
@@ -126,7 +127,7 @@ export class GrpcClient implements AsyncDisposable {
   close(): Promise<void> {
     this.#servers.close();
     this.#streams.close();
-    return (this.#closing ??= this.#connections.close());
+    return this.#lifetime.close(() => this.#connections.close());
   }
 
   /** The same as {@link GrpcClient.close}. */
@@ -152,11 +153,11 @@ export class GrpcClient implements AsyncDisposable {
   }
 
   #checkOpen(): void {
-    if (this.#closing !== undefined) throw new ClosedError('the gRPC client');
+    this.#lifetime.requireOpen();
   }
 
   async #send(options: AttemptsOptions, target: GrpcTarget, input: unknown, call: OutgoingCall): Promise<unknown> {
-    this.#checkOpen();
+    this.#lifetime.requireOpen();
     const items = streamsInput(call.stream)
       ? new OutgoingItems(input, (item) => encodeInput(call, target.codecs, item), call)
       : undefined;

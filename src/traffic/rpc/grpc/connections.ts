@@ -1,5 +1,5 @@
-import { ClosedError, type QuorateError } from '../../../base/core/errors.ts';
-import { backOffMs } from '../../../base/waiting/index.ts';
+import type { QuorateError } from '../../../base/core/errors.ts';
+import { backOffMs, Lifetime } from '../../../base/waiting/index.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 
 /** The state of a client's connection to one server. */
@@ -39,7 +39,7 @@ export class Connections {
   readonly #random: () => number;
   readonly #servers = new Map<string, ServerState>();
   readonly #open = new Set<Connection>();
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the gRPC client');
 
   constructor(options: ConnectionOptions, random: () => number) {
     this.#options = options;
@@ -57,7 +57,7 @@ export class Connections {
    * @throws QuorateError with outcome `failed`
    */
   connectionTo(address: string): Connection {
-    if (this.#isClosed) throw new ClosedError('the gRPC client');
+    this.#lifetime.requireOpen();
     const server = this.#servers.getOrInsertComputed(address, () => ({}));
     server.connection?.check();
     if (server.connection?.isReady === true) return server.connection;
@@ -86,7 +86,7 @@ export class Connections {
 
   /** Ends all calls. */
   async close(): Promise<void> {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     this.#servers.clear();
     for (const connection of this.#open) connection.close();
     await Promise.all([...this.#open].map(({ closed }) => closed));

@@ -1,5 +1,5 @@
 /** The standard gRPC health checking service, `grpc.health.v1.Health`. */
-import { Feed } from '../../../base/waiting/index.ts';
+import { Feed, Lifetime } from '../../../base/waiting/index.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { PROTOBUF_TYPE } from '../codecs.ts';
 import { defineService, method, type } from '../contract.ts';
@@ -44,7 +44,7 @@ export class Health {
   readonly #isServingByName: Map<string, boolean>;
   readonly #feeds = new Set<Feed<HealthResponse>>();
   readonly #isOpen: () => boolean;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the health service');
 
   /** @param isOpen - false once the server stops */
   constructor(services: Iterable<string>, isOpen: () => boolean) {
@@ -72,7 +72,7 @@ export class Health {
 
   /** Ends all watches after their last answer: they would keep the server from closing. */
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     for (const feed of this.#feeds) feed.end();
   }
 
@@ -83,7 +83,7 @@ export class Health {
   }
 
   #watch(service: string): AsyncIterable<HealthResponse> | HealthResponse[] {
-    if (this.#isClosed) return [this.#statusOf(service)];
+    if (this.#lifetime.isClosed) return [this.#statusOf(service)];
     const feed = new Feed({ newest: () => this.#statusOf(service), stop: () => void this.#feeds.delete(feed) });
     this.#feeds.add(feed);
     return feed;

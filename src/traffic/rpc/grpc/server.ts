@@ -6,7 +6,7 @@ import { isInstance } from '../../../base/core/copies.ts';
 import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
 import { pickOptions } from '../../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
-import { onAbort, waitAtMost } from '../../../base/waiting/index.ts';
+import { onAbort, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import { listen } from '../../../io/transport/tcp/address.ts';
 import { fetchListener } from '../../http/node/fetch-listener.ts';
 import { GracefulServer } from '../../http/node/graceful-server.ts';
@@ -56,7 +56,7 @@ export class GrpcServer implements AsyncDisposable {
   readonly #builtIn: readonly RpcServer[];
   readonly #stopped = new AbortController();
   #port = 0;
-  #closing: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the gRPC server');
 
   private constructor(server: RpcServer, options: GrpcServerOptions) {
     const { clock } = (this.#server = server);
@@ -65,7 +65,7 @@ export class GrpcServer implements AsyncDisposable {
     const onRequest = fetchListener(http, reporting);
     this.#report = reporter(options, 'the gRPC server has a problem');
     this.#calls = new GrpcServerCalls({ ...this.#settings, callMemory: server.memory }, clock, this.#report);
-    this.#health = new Health(servicesOf(server), () => !this.#closing && server.status().state === 'open');
+    this.#health = new Health(servicesOf(server), () => !this.#lifetime.isClosed && server.status().state === 'open');
     const shared = { clock, onError: this.#report };
     const reflection = settings.reflection ? reflectionServices(server.routes) : [];
     this.#builtIn = [
@@ -153,7 +153,7 @@ export class GrpcServer implements AsyncDisposable {
    * `timeoutMs` for open calls. Close the RPC server yourself afterwards. Safe to call twice.
    */
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   /** The same as {@link GrpcServer.close}. */

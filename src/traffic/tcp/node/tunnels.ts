@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { Cancel } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
-import { onAbort, waitAtMost } from '../../../base/waiting/index.ts';
+import { onAbort, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import type { ServerPool } from '../../http/server-pool.ts';
 import { PROXY_NAME, createPool, resolveSettings, type TcpProxySettings, type TcpProxyOptions } from './options.ts';
 import { hasDisconnected, reset } from './sockets.ts';
@@ -16,7 +16,7 @@ export class Tunnels {
   readonly #open = new Set<Tunnel>();
   readonly #unwatch: Cancel | undefined;
   #allEnded: PromiseWithResolvers<void> | undefined;
-  #closed: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime(PROXY_NAME);
 
   constructor(options: TcpProxyOptions) {
     this.settings = resolveSettings(options);
@@ -39,7 +39,7 @@ export class Tunnels {
     client.on('error', () => {}); // client errors are routine; the tunnel cleans up on 'close'
     const { maxConnections } = this.settings;
     if (hasDisconnected(client)) return void client.destroy();
-    if (this.#closed !== undefined) return this.#refuse(client, new ClosedError(PROXY_NAME));
+    if (this.#lifetime.isClosed) return this.#refuse(client, new ClosedError(PROXY_NAME));
     if (this.#open.size >= maxConnections)
       return this.#refuse(client, new OverloadedError(PROXY_NAME, `${maxConnections} connections (maxConnections)`));
     const tunnel = new Tunnel(client, this);
@@ -63,7 +63,7 @@ export class Tunnels {
   }
 
   close(): Promise<void> {
-    return (this.#closed ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {

@@ -7,6 +7,7 @@
 import type { Cancel } from '../../../../base/core/clock.ts';
 import { ClosedError, QuorateError } from '../../../../base/core/errors.ts';
 import type { NodeId } from '../../../../base/core/node-id.ts';
+import { Lifetime } from '../../../../base/waiting/index.ts';
 import type { Listen } from '../../../../io/sql/listen.ts';
 import { qualifierIn } from '../../../../io/sql/locate.ts';
 import { appTableNames } from '../../../../services/app/node/location.ts';
@@ -53,7 +54,7 @@ export class SharedSession {
   /** The total time by which `#extendLeases` has extended the leases so far. */
   #leaseExtensionMs = 0;
   #cancelTurn: Cancel | undefined;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the database');
 
   constructor(world: AppWorld, backend: Backend, schema: string | undefined, isHandleClosed: () => boolean) {
     this.#world = world;
@@ -126,7 +127,7 @@ export class SharedSession {
   }
 
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     if (this.backend.isInTransaction) this.backend.execute({ text: 'ROLLBACK' });
     this.#releaseSession();
     for (const channel of this.#channels) this.backend.execute({ text: `UNLISTEN "${channel}"` });
@@ -139,7 +140,7 @@ export class SharedSession {
   }
 
   #execute(borrower: Borrower, statement: Statement): StatementResult {
-    if (this.#isClosed || this.#isHandleClosed())
+    if (this.#lifetime.isClosed || this.#isHandleClosed())
       throw new ClosedError('the database, which serves one test app at a time,');
     if (takesSessionLock(statement.text)) this.#refuseSessionLock(borrower.owner);
     this.#world.history.addMessage(borrower.owner.id, statement.text);
