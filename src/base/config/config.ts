@@ -9,7 +9,7 @@ import { InvalidOptionError, isQuorateError } from '../core/errors.ts';
 import { Listeners } from '../core/listeners.ts';
 import { checkList, checkNumber, checkOptionKeys } from '../core/options.ts';
 import { reasonOf } from '../core/reason.ts';
-import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../core/report.ts';
 import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.ts';
 import { systemClock } from '../core/system.ts';
 import { checkSignal, exponentialMs, unlessAborted, waitAtMost, withTimeout, Lifetime } from '../waiting/index.ts';
@@ -85,7 +85,7 @@ export class Config<Value> implements AsyncDisposable {
   readonly #sources: readonly ConfigSource[];
   readonly #clock: Clock;
   readonly #report: Report;
-  readonly #logOptions: LogOptions;
+  readonly #reporter: Reporter;
   readonly #scheduler: ReloadScheduler;
   readonly #listeners = new Listeners<Parameters<ConfigListener<Value>>>();
   readonly #unwatch: (() => void)[] = [];
@@ -111,8 +111,8 @@ export class Config<Value> implements AsyncDisposable {
     this.#schema = checkSchema('schema', options.schema);
     this.#sources = checkList('sources', options.sources, 'sources').map(checkSource);
     this.#clock = options.clock ?? systemClock;
-    this.#report = reporter(options, 'the settings may be out of date');
-    this.#logOptions = { log: options.log };
+    this.#reporter = new Reporter(options);
+    this.#report = this.#reporter.failures('the settings may be out of date');
     this.#scheduler = new ReloadScheduler({
       clock: this.#clock,
       settleMs: checkNumber('settleMs', settleMs, { min: 0, max: MAX_DELAY_MS, integer: false }),
@@ -213,7 +213,7 @@ export class Config<Value> implements AsyncDisposable {
 
   #apply({ value, ignored, warnings }: BuiltSettings<Value>): void {
     for (const warning of warnings)
-      if (!this.#loggedWarnings.has(warning)) warn(this.#logOptions, 'ambiguous-setting', warning);
+      if (!this.#loggedWarnings.has(warning)) this.#reporter.warn('ambiguous-setting', warning);
     this.#loggedWarnings = new Set(warnings);
     const previous = this.#current;
     if (previous !== null && isDeepEqual(previous.value, value)) {

@@ -131,8 +131,8 @@ export function parseGpidFields(text: string): Gpid {
  * @throws MalformedError for a string that is not a gpid
  */
 export function compareGpids(a: Gpid | string, b: Gpid | string): number {
-  a = fieldsOf('the first gpid', a);
-  b = fieldsOf('the second gpid', b);
+  a = fieldsOf(a);
+  b = fieldsOf(b);
   if (a.ip !== b.ip) return a.ip < b.ip ? -1 : 1;
   return a.port - b.port || a.startTimeUs - b.startTimeUs || a.pid - b.pid || (a.nonce ?? -1) - (b.nonce ?? -1) || 0;
 }

@@ -1,5 +1,5 @@
 import { callListeners } from '../../base/core/call-listener.ts';
-import { reporter } from '../../base/core/report.ts';
+import { Reporter } from '../../base/core/report.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { Lifetime } from '../../base/waiting/lifetime.ts';
 import { Api } from './api.ts';
@@ -104,8 +104,7 @@ export function inspectParts(parts: PartsOrEngines, inspected: Inspected, option
     metrics: checkedOptions.metrics ?? createAppMetrics(inspected, options, closed.signal),
   };
   const { clock, tokens, payloads, onCommand } = settings;
-  const reportOpenFailure = reporter<[part: string]>(
-    options,
+  const reportOpenFailure = new Reporter<[part: string]>(options).failures(
     'a part of the inspection could not be opened',
     (part) => ({
       part,

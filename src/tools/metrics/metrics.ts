@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkRecord } from '../../base/core/options.ts';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { shareSeries } from './fair-share.ts';
 import { readFamily, type Labels, type MetricFamily } from './family.ts';
 import { counter, gauge, type Metric } from './metric.ts';
@@ -97,7 +97,7 @@ export class Metrics {
     checkLabels(Object.keys(labels));
     this.#labels = { ...labels };
     this.#maxSeries = checkNumber('maxSeries', maxSeries, { min: 1 });
-    this.#report = reporter(options, 'a collector failed, and its metrics are missing');
+    this.#report = new Reporter(options).failures('a collector failed, and its metrics are missing');
   }
 
   /**

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reporter, type Report } from '../../base/core/report.ts';
+import { type Report, Reporter, type Warner } from '../../base/core/report.ts';
 import { ignoreRejection } from '../../base/core/callback-results.ts';
 import { CachedTime, checkSignal } from '../../base/waiting/index.ts';
 import { isOutOfTime } from '../resilience/verdict.ts';
@@ -45,6 +45,7 @@ export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
 export class Cache<Key, Value> {
   readonly #settings: CacheSettings<Key, Value>;
   readonly #options: CacheOptions<Key, Value>;
+  readonly #warner: Warner;
   readonly #time: CachedTime;
   readonly #entries = new Map<Key, Entry>();
   /** The "not found" entries, oldest first. Empty unless `maxNotFound` limits them. */
@@ -71,11 +72,12 @@ export class Cache<Key, Value> {
     const { load, onEvict } = options;
     this.#settings = settings;
     this.#options = options;
-    this.#report = reporter(options, 'a cache could not load a value, and serves the old one');
-    this.#reportStoreError = reporter(options, 'a cache could not keep a value that it loaded');
+    const reporter = (this.#warner = new Reporter(options));
+    this.#report = reporter.failures('a cache could not load a value, and serves the old one');
+    this.#reportStoreError = reporter.failures('a cache could not keep a value that it loaded');
     this.#time = new CachedTime(clock);
     this.#policy = settings.createPolicy();
-    const report = reporter(options, "a cache's onEvict failed");
+    const report = reporter.failures("a cache's onEvict failed");
     const isCached = (key: Key, value: Value): boolean => this.#entries.get(key)?.value === value;
     const evicted = onEvict === undefined ? null : new EvictionQueue({ onEvict, report, clock, isCached });
     const [store, discard] = [this.#storeLoaded.bind(this), this.#discardLoaded.bind(this)];
@@ -126,7 +128,7 @@ export class Cache<Key, Value> {
    * already running
    */
   async fetch(key: Key, options?: FetchOptions): Promise<Value | undefined> {
-    const signal = checkSignal(checkOptionKeys('fetch', options, 'signal', this.#options)?.signal);
+    const signal = checkSignal(checkOptionKeys('fetch', options, 'signal', this.#warner)?.signal);
     const entry = this.#entries.get(key);
     const value = entry?.value as Value | undefined; // read now: a loader may modify the cache and this entry
     const staleMs = this.#staleMsOf(entry);
@@ -164,7 +166,7 @@ export class Cache<Key, Value> {
    * @throws InvalidOptionError
    */
   set(key: Key, value: Value | undefined, options?: SetOptions): void {
-    const ttlMs = checkOptionKeys('set', options, 'ttlMs', this.#options)?.ttlMs;
+    const ttlMs = checkOptionKeys('set', options, 'ttlMs', this.#warner)?.ttlMs;
     this.#loads?.invalidate(key);
     const isHeld = this.#evicted !== null && this.#entries.get(key)?.value === value;
     const checkedTtlMs = ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TTL_RANGE);

@@ -1,5 +1,5 @@
 /** Arrival prediction, shared by the `ChenNfdE`, `Bertier` and `TwoWindow` failure detectors. */
-import { warnOnce } from '../../base/core/report.ts';
+import { processWarner } from '../../base/core/report.ts';
 import { readState } from './arguments.ts';
 import { BASE_SLOTS, Detector, HIGHEST_SEQUENCE, LAST_ARRIVAL, linearSuspicion, WAIT_START } from './detector.ts';
 import { checkDuration } from './durations.ts';
@@ -95,5 +95,9 @@ export abstract class ExpectedArrival extends Detector {
 
 function warnOffSchedule(intervalMs: number): void {
   const remedy = "set intervalMs to the sender's interval and pass sequence numbers, or use LogisticPhi";
-  warnOnce('schedule', 'invalid-option', () => `heartbeats do not arrive every ${intervalMs} ms; ${remedy}`);
+  processWarner.warnOnce(
+    'invalid-option',
+    'schedule',
+    () => `heartbeats do not arrive every ${intervalMs} ms; ${remedy}`,
+  );
 }

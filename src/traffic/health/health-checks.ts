@@ -13,7 +13,7 @@ import {
 import { Listeners } from '../../base/core/listeners.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { isResourceExhausted } from '../../base/core/reason.ts';
-import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
+import { type LogOptions, type Report, Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { markAsBackground, holdRequest, Lifetime } from '../../base/waiting/index.ts';
 import { failureFromResult } from './check-results.ts';
@@ -236,7 +236,7 @@ export class HealthChecks implements HealthSource, AsyncDisposable {
   constructor(options: HealthChecksOptions | IsHealthyOptions) {
     checkOptionKeys('HealthChecks', options, HEALTH_CHECKS_KEYS);
     this.#check = combineChecks(options);
-    this.#report = reporter(options, 'a health check failed', (node: string) => ({ node }));
+    this.#report = new Reporter(options).failures('a health check failed', (node: string) => ({ node }));
     this.#settings = resolveSettings(options);
     this.#random = options.random ?? systemRandom;
     this.#clock = options.clock ?? systemClock;

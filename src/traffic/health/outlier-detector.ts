@@ -4,7 +4,7 @@
  */
 import { checkNumber, checkOptionKeys, defaultUpTo, checkBoolean } from '../../base/core/options.ts';
 import { isError } from '../../base/core/reason.ts';
-import { reporter, type LogOptions, type Report } from '../../base/core/report.ts';
+import { type LogOptions, type Report, Reporter } from '../../base/core/report.ts';
 import { systemNow } from '../../base/core/system.ts';
 import { readTime } from '../detector/times.ts';
 
@@ -146,7 +146,7 @@ export class OutlierDetector {
     if (successRate !== false) this.#rules.push(['success-rate', successRateRule(successRate)]);
     if (failurePercentage !== false) this.#rules.push(['failure-percentage', failurePercentageRule(failurePercentage)]);
     this.#options = options;
-    this.#report = reporter(options, 'onEjection or onReturn threw');
+    this.#report = new Reporter(options).failures('onEjection or onReturn threw');
     const now = options.now ?? systemNow;
     this.#now = () => readTime('the result of now()', now());
     this.#dueAt = this.#intervalEnd = this.#now() + intervalMs;

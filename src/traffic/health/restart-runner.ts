@@ -2,7 +2,7 @@
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { TimeoutError } from '../../base/core/errors.ts';
 import { checkNumber } from '../../base/core/options.ts';
-import { reporter, type Report } from '../../base/core/report.ts';
+import { type Report, Reporter } from '../../base/core/report.ts';
 import { throwIfFailure } from '../../base/core/response.ts';
 import { systemClock } from '../../base/core/system.ts';
 import { sleep, sleepInBackground } from '../../base/waiting/index.ts';
@@ -65,7 +65,7 @@ export class RestartRunner {
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     const fieldsOf = (node: string, call: string): Record<string, string> => ({ node, call });
-    this.#report = reporter<[string, string]>(options, 'a call in a rolling restart failed', fieldsOf);
+    this.#report = new Reporter<[string, string]>(options).failures('a call in a rolling restart failed', fieldsOf);
     this.#durations = {
       noticeMs: checkNumber('noticeMs', options.noticeMs ?? 7000, { min: 0 }),
       idleDeadlineMs: checkNumber('idleDeadlineMs', options.idleDeadlineMs ?? 30_000, { min: 0 }),

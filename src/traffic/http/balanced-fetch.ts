@@ -2,6 +2,7 @@
  * Client-side load balancing for `fetch`: picks a server for each request, enforces timeouts, and retries on another
  * server when that is safe.
  */
+import { Reporter } from '../../base/core/report.ts';
 import type { ReadyOptions } from '../../io/requests/ready-options.ts';
 import { wasNotSent } from '../../base/core/error-meaning.ts';
 import { TimeoutError } from '../../base/core/errors.ts';
@@ -80,10 +81,12 @@ export class BalancedFetch implements AsyncDisposable {
     this.#origin = origin === undefined ? undefined : parseOrigin('origin', origin);
     this.#needsHeaders = sticky !== undefined || options.balancer !== undefined;
     this.#hasDefaultTimeout = options.timeoutMs === undefined;
+    const reporter = new Reporter(options);
     this.#pool = new ServerPool(options, {
       name: 'this balancedFetch',
       checks: pathChecks(options.checks, (path) => httpHealthCheck(this.#fetch, path)),
-      sticky: sticky && parseSticky(sticky, options),
+      sticky: sticky && parseSticky(sticky, reporter),
+      reporter,
     });
     const { clock } = this.#pool;
     this.#responses = new ResponseWatcher(clock);

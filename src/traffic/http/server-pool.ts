@@ -7,7 +7,7 @@ import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
-import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
+import { type Warner, Reporter } from '../../base/core/report.ts';
 import { systemRandom, isWorkerd, systemClock } from '../../base/core/system.ts';
 import { RendezvousHash } from '../../base/hashing/rendezvous.ts';
 import { onAbort, waitAtMost, Lifetime } from '../../base/waiting/index.ts';
@@ -76,6 +76,8 @@ type Picker<Context> = Pick<Balancer<Context>, 'pick'>;
 
 /** The settings that a pool gets from its owner rather than from the user's options. */
 export interface ServerPoolConfig<Context> {
+  /** Gets the pool's warnings. @defaultValue one that follows the option `log` */
+  readonly reporter?: Warner;
   /** The name of the pool's owner, for error messages. */
   readonly name: string;
   readonly checks: HealthChecksOptions | IsHealthyOptions | undefined;
@@ -110,7 +112,6 @@ export class ServerPool<Context = HttpRequest> {
   readonly learnSession: LearnSession<Context> | undefined;
   /** Starts the health checks that are due. Set on Cloudflare Workers, where no timer runs between requests. */
   readonly #startDueChecks: (() => void) | undefined;
-  readonly #name: string;
   readonly #parseName: ParseName;
   readonly #random: () => number;
   readonly #ejection: OutlierEjection<Context> | undefined;
@@ -121,7 +122,7 @@ export class ServerPool<Context = HttpRequest> {
   /** The `HealthGate` layers in the user's balancer. */
   readonly #userGates: readonly HealthGate<Context>[];
   readonly #unwatch: Cancel | undefined;
-  readonly #warnOnce: WarnOnce;
+  readonly #warner: Warner;
   /** The default balancer; undefined if the user passed one. */
   readonly #byPriority: ByPriority<Context> | undefined;
   /** The last list that had servers. */
@@ -154,8 +155,7 @@ export class ServerPool<Context = HttpRequest> {
     const { budget } = options;
     this.budget = budget ?? createDefaultBudget(clock);
     this.defaults = defaultLimits({ maxAttempts: options.maxAttempts, budget });
-    this.#warnOnce = createWarnOnce(options);
-    this.#name = name;
+    this.#warner = config.reporter ?? new Reporter(options);
     this.#parseName = parseName;
     // The server list is normally rotated at random, so that clients start on different servers. Disable that for a
     // balancer that hashes keys (its `weighting` is `placed`), since its key mapping may depend on the order.
@@ -332,7 +332,7 @@ export class ServerPool<Context = HttpRequest> {
 
   /** Stops sending requests to a server. Resolves when it has none in flight. @throws InvalidOptionError */
   async drain(url: string, options?: { readonly timeoutMs?: number }): Promise<void> {
-    checkOptionKeys('drain', options, 'timeoutMs', this.#warnOnce);
+    checkOptionKeys('drain', options, 'timeoutMs', this.#warner);
     const timeoutMs = checkNumber('timeoutMs', options?.timeoutMs ?? Infinity, DURATION_RANGE);
     await this.#servers.drain(this.#parseName('server', url), timeoutMs);
   }

@@ -1,7 +1,7 @@
 /** Sticky sessions that a pool keeps in a table: their options, and the ids that servers issue. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
-import type { LogOptions } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { cookieKey, cookiePairs, headerKey, type HttpRequest } from '../balancer/keys/http-request.ts';
 import type { SessionTable, SessionTableOptions } from '../balancer/layers/sessions/session-table.ts';
 
@@ -52,11 +52,11 @@ export function checkSticky(sticky: unknown): { header?: string; cookie?: string
 }
 
 /** Reads the option `sticky`, and checks for keys that do not apply to a table. @throws InvalidOptionError, also for a misspelled key */
-export function parseSticky(sticky: StickyBy & StickyOptions, owner: LogOptions): StickySettings<HttpRequest> {
+export function parseSticky(sticky: StickyBy & StickyOptions, warner: Warner): StickySettings<HttpRequest> {
   const { header, cookie, learn } = checkSticky(sticky);
   if (!learn && sticky.whenUnavailable !== undefined)
     throw new InvalidOptionError('sticky.whenUnavailable', sticky.whenUnavailable, 'left out, unless learn is true');
-  checkOptionKeys('sticky', sticky, `header cookie learn ${TABLE_KEYS}`, owner);
+  checkOptionKeys('sticky', sticky, `header cookie learn ${TABLE_KEYS}`, warner);
   const key = header === undefined ? cookieKey(cookie!) : headerKey(header);
   const issuedIds = (fields: ResponseFields): readonly string[] =>
     header === undefined ? cookieValues(fields('set-cookie'), cookie!) : fields(header.toLowerCase());

@@ -2,7 +2,7 @@
 import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { checkBoolean } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
-import { resolveOnError, reporterLite, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { resolveOnError, type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import type { Follower } from '../../base/waiting/feed.ts';
 import { checkSignal, unlessAborted, type Feed } from '../../base/waiting/index.ts';
 import type { Endpoint } from './endpoint.ts';
@@ -63,7 +63,7 @@ export async function followSource<List>(
  * `onError` but are not logged.
  */
 export function sourceReporter(options: ReportOptions, source: object): Report {
-  const report = reporterLite(options, 'the list of servers was not updated');
+  const report = new Reporter(options).failures('the list of servers was not updated');
   if (resolveOnError(options)) return report;
   return (error) => {
     const isClosed = isQuorateError(error, 'closed') || (Object(error) as Partial<Error>).name === 'AbortError';

@@ -9,7 +9,7 @@ import { isQuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { retryAfterOf } from '../../base/core/reason.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import type { Waiter } from '../../io/requests/request.ts';
 import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.ts';
 import { AttemptTracker, type RetryPlan, type Send } from '../balancer/layers/attempts.ts';
@@ -68,7 +68,7 @@ export interface AttemptsOptions {
   readonly onNoServer: () => void;
   /** Receives the result of each attempt, by server. */
   readonly health?: { succeeded(server: NodeId): void; failed(server: NodeId): void } | undefined;
-  readonly warnOnce: WarnOnce;
+  readonly warner: Warner;
 }
 
 /** How long a call without a timeout waits for a server. */

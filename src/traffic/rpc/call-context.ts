@@ -5,7 +5,7 @@ import type { Codec } from '../../base/core/codec.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
 import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.ts';
 import { isNativePromise } from '../../base/core/realms.ts';
-import type { Report, WarnOnce } from '../../base/core/report.ts';
+import type { Report, Warner } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
 import { after, onAbort } from '../../base/waiting/index.ts';
 import type { CallMemory } from './call-memory.ts';
@@ -117,7 +117,7 @@ export interface CallServices {
   readonly signals: SignalledCalls;
   readonly memory: CallMemory;
   readonly report: Report<[CallContext]>;
-  readonly warnOnce: WarnOnce;
+  readonly warner: Warner;
 }
 
 /** The error of a call whose signal has aborted. */
@@ -151,7 +151,7 @@ export class ServedCall implements CallContext, ObservableCall {
   /** Whether the deadline timer has fired. */
   hasExpired = false;
   readonly deadline: number;
-  readonly warnOnce: WarnOnce;
+  readonly warner: Warner;
   readonly #call: ArrivedCall;
   readonly #callsWithSignals: SignalledCalls;
   readonly #report: Report<[CallContext]>;
@@ -172,7 +172,7 @@ export class ServedCall implements CallContext, ObservableCall {
   constructor(
     { service, method, stream, hasInputSchema }: CallTarget,
     call: ArrivedCall,
-    { signals, memory, report, warnOnce }: CallServices,
+    { signals, memory, report, warner }: CallServices,
   ) {
     this.service = service;
     this.method = method;
@@ -181,7 +181,7 @@ export class ServedCall implements CallContext, ObservableCall {
     this.deadline = signals.clock.now() + call.timeoutMs;
     this.#callsWithSignals = signals;
     this.#report = report;
-    this.warnOnce = warnOnce;
+    this.warner = warner;
     this.#memory = memory;
     this.#hasInputSchema = hasInputSchema;
   }
@@ -233,7 +233,7 @@ export class ServedCall implements CallContext, ObservableCall {
     // Skip thenables that are not real promises: calling `then` on a query builder would run its query again.
     if (isPromise(this.returned) && !isNativePromise(this.returned)) return;
     const message = `a middleware dropped the output or error of ${this.service}/${this.method}; return the result of next, or null`;
-    const warnOfLoss = (): void => this.warnOnce(message, 'invalid-middleware', () => message);
+    const warnOfLoss = (): void => this.warner.warnOnce('invalid-middleware', message);
     Promise.resolve(this.returned).then((output) => output !== undefined && warnOfLoss(), warnOfLoss);
   }
 

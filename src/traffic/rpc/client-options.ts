@@ -1,5 +1,5 @@
 import { checkLiveList, checkNumber } from '../../base/core/options.ts';
-import { createWarnOnce } from '../../base/core/report.ts';
+import { Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { createDefaultBudget } from '../balancer/layers/attempts.ts';
 import { ByPriority } from '../balancer/layers/by-priority.ts';
@@ -11,7 +11,7 @@ import type { ClientSettings } from './service-client.ts';
 
 /** The validated options that all load-balancing clients share. */
 export interface ResolvedClientOptions
-  extends Omit<AttemptsOptions, 'sender' | 'onNoServer'>, Omit<ClientSettings, 'send' | 'warnOnce'> {
+  extends Omit<AttemptsOptions, 'sender' | 'onNoServer'>, Omit<ClientSettings, 'send' | 'warner'> {
   readonly codecs: readonly CallCodec[];
 }
 
@@ -26,7 +26,7 @@ export function checkClientOptions(options: Omit<RpcClientOptions, 'transport' |
   return {
     clock,
     random,
-    warnOnce: createWarnOnce(options),
+    warner: new Reporter(options),
     balancer: options.balancer ?? new ByPriority(() => new PowerOfTwoChoices([], { random })),
     maxAttempts: checkNumber('maxAttempts', options.maxAttempts ?? 3, { min: 1 }),
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 5000, { min: 1, integer: false }),

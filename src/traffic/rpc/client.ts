@@ -141,7 +141,7 @@ export class RpcClient implements AsyncDisposable {
       const { closed } = this.#endpoint;
       const shared = { ...settings, sender, closed, health: this.#servers, onNoServer: this.#servers.restoreAll };
       const send: ClientSettings['send'] = (input, call) => new Attempts(shared, input, call).send();
-      return { middleware, timeoutMs, codecs, warnOnce: settings.warnOnce, send: this.#servers.withDiagnostics(send) };
+      return { middleware, timeoutMs, codecs, warner: settings.warner, send: this.#servers.withDiagnostics(send) };
     };
   }
 

@@ -1,6 +1,6 @@
 /** Converts between RPC metadata and HTTP headers, for gRPC, Connect and plain HTTP. */
 import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { notEncodable } from './errors.ts';
 import { formatMetadata, warnOfDropped, withLowerCaseNames, type Metadata } from './metadata.ts';
 
@@ -31,13 +31,12 @@ function padBase64(base64: string): string {
 export function withMetadata(
   fields: Record<string, unknown>,
   metadata: Readonly<Metadata>,
-  warnOnce: WarnOnce,
+  warner: Warner,
 ): Record<string, string> {
   formatMetadata(metadata); // called only to validate
   for (const name in metadata) {
     if (RESERVED_HEADERS.test(name)) {
-      if (name.startsWith('grpc-'))
-        warnOfDropped(warnOnce, name, 'gRPC reserves names that begin with grpc-; rename it');
+      if (name.startsWith('grpc-')) warnOfDropped(warner, name, 'gRPC reserves names that begin with grpc-; rename it');
       continue;
     }
     const value = String(metadata[name]).trim(); // HTTP/2 drops a header with leading or trailing whitespace
@@ -55,10 +54,10 @@ export function withMetadata(
 export function checkedFields(
   fields: Record<string, unknown>,
   metadata: Metadata,
-  warnOnce: WarnOnce,
+  warner: Warner,
 ): Record<string, string> {
   try {
-    return withMetadata(fields, withLowerCaseNames(metadata), warnOnce);
+    return withMetadata(fields, withLowerCaseNames(metadata), warner);
   } catch (cause) {
     throw notEncodable('metadata', cause);
   }
@@ -74,7 +73,7 @@ export function validOrEmpty(metadata: Metadata): Metadata {
 export type HeaderList = [name: string, value: string][];
 
 /** Converts metadata to headers. @throws RequestError with code `internal` for metadata that is not valid */
-export function headerListOf(metadata: Metadata, warnOnce: WarnOnce, prefix = ''): HeaderList {
-  const fields = Object.entries(checkedFields({}, metadata, warnOnce));
+export function headerListOf(metadata: Metadata, warner: Warner, prefix = ''): HeaderList {
+  const fields = Object.entries(checkedFields({}, metadata, warner));
   return fields.flatMap(([name, values]): HeaderList => [values].flat().map((value) => [prefix + name, value]));
 }

@@ -131,12 +131,12 @@ export abstract class IncomingCall implements ArrivedCall, ServedStreams {
   #warnOfLateHeaders(sent: Metadata): void {
     const late = Object.entries(this.answerMetadata.headers).find(([name, value]) => sent[name] !== value);
     if (late !== undefined)
-      warnOfDropped(this.server.warnOnce, late[0], 'the headers were sent before; set it earlier, or use trailers');
+      warnOfDropped(this.server.warner, late[0], 'the headers were sent before; set it earlier, or use trailers');
   }
 
   setCookie(cookie: string): void {
     if (this.sentHeaders === undefined) (this.cookies ??= []).push(cookie.trim());
-    else warnOfDropped(this.server.warnOnce, 'set-cookie', 'the headers were sent before; set it earlier');
+    else warnOfDropped(this.server.warner, 'set-cookie', 'the headers were sent before; set it earlier');
   }
 
   /** Whether the deadline has passed, so that the handler must not start. */

@@ -1,6 +1,6 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import { reasonOf } from '../../base/core/reason.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { parseTraceparent, validTracestate } from './trace-context.ts';
 
 /**
@@ -116,12 +116,12 @@ export function parseMetadata(text: string): Metadata {
  * Copies trace and `global-` metadata to a nested call, without overwriting. Values that are valid in HTTP headers but
  * not in metadata are skipped, or every nested call would fail.
  */
-export function propagateMetadata(from: Readonly<Metadata>, to: Metadata, warnOnce: WarnOnce): void {
+export function propagateMetadata(from: Readonly<Metadata>, to: Metadata, warner: Warner): void {
   for (const name in from) {
     if (!name.startsWith('global-') || !NAME.test(name)) continue;
     const value = String(from[name]).replaceAll('\t', ' ');
     if (VALUE.test(value)) to[name] ??= value;
-    else warnOfDropped(warnOnce, name, 'its value is not printable ASCII; encode it, for instance as base64');
+    else warnOfDropped(warner, name, 'its value is not printable ASCII; encode it, for instance as base64');
   }
   const { traceparent } = from;
   if (to.traceparent !== undefined || parseTraceparent(traceparent) === null || !VALUE.test(traceparent!)) return;
@@ -131,6 +131,6 @@ export function propagateMetadata(from: Readonly<Metadata>, to: Metadata, warnOn
 }
 
 /** Warns that a metadata entry was dropped, once per reason. */
-export function warnOfDropped(warnOnce: WarnOnce, name: string, reason: string): void {
-  warnOnce(reason, 'not-encodable', () => `the metadata ${name.slice(0, 80)} was not sent, since ${reason}`);
+export function warnOfDropped(warner: Warner, name: string, reason: string): void {
+  warner.warnOnce('not-encodable', reason, () => `the metadata ${name.slice(0, 80)} was not sent, since ${reason}`);
 }

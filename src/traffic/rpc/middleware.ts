@@ -1,8 +1,8 @@
 import { callListeners } from '../../base/core/call-listener.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import { isNativePromise } from '../../base/core/realms.ts';
-import { reporter } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
+import { Reporter } from '../../base/core/report.ts';
 import type { Metadata } from './metadata.ts';
 
 /** The part of a call that both client and server middleware can see. */
@@ -38,7 +38,7 @@ export function compose<Context extends Call>(
  * Returns a function that reports a rejected promise from a middleware's callback, since the callback is not awaited.
  */
 export function rejectionReporter(middleware: string): (returned: unknown) => void {
-  const report = reporter({}, `the callback of ${middleware} failed`);
+  const report = new Reporter({}).failures(`the callback of ${middleware} failed`);
   return (returned) => {
     // Ignore other thenables: calling `then` on a query builder would execute its query.
     if (isNativePromise(returned)) returned.catch(report);

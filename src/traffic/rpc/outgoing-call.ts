@@ -1,6 +1,6 @@
 import type { Codec } from '../../base/core/codec.ts';
 import { InvalidOptionError, TimeoutError } from '../../base/core/errors.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import { encodeMessage, type MethodCodecs } from './codecs.ts';
 import { isBareType, type Method, type StreamKind } from './contract.ts';
@@ -56,7 +56,7 @@ export interface CalledMethod {
   readonly name: string;
   readonly head: CallHead;
   readonly method: Method;
-  readonly warnOnce: WarnOnce;
+  readonly warner: Warner;
 }
 
 /** The consumer of a server's response stream. */
@@ -97,7 +97,7 @@ export class OutgoingCall implements Call {
    * @throws InvalidOptionError if an option is invalid
    */
   constructor(
-    { service, name, head, method, warnOnce }: CalledMethod,
+    { service, name, head, method, warner }: CalledMethod,
     defaultMs: number,
     options: CallOptions = NO_OPTIONS,
   ) {
@@ -114,7 +114,7 @@ export class OutgoingCall implements Call {
     this.onMetadata = options.onMetadata;
     this.idempotent = method.idempotent;
     this.isInputUnchecked = isBareType(method.input);
-    if (within?.metadata !== undefined) propagateMetadata(within.metadata, this.metadata, warnOnce);
+    if (within?.metadata !== undefined) propagateMetadata(within.metadata, this.metadata, warner);
     if (this.timeoutMs > 0) return;
     if (Number.isNaN(this.timeoutMs))
       throw new InvalidOptionError('timeoutMs', ownMs, 'a number of milliseconds, or Infinity for no limit');

@@ -4,17 +4,11 @@ import { sharedSymbol } from '../../base/core/copies.ts';
 import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { checkList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import {
-  resolveOnError,
-  reporter,
-  createWarnOnce,
-  type LogOptions,
-  type Report,
-  type WarnOnce,
-} from '../../base/core/report.ts';
+import { resolveOnError, type LogOptions, type Report, Reporter, type Warner } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
 import { systemClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
+import type { WarningCode } from '../../base/core/warning-codes.ts';
 import { waitAtMost, Lifetime } from '../../base/waiting/index.ts';
 import { RequestError } from '../../io/requests/request.ts';
 import type { RequestContext } from '../../io/requests/serve.ts';
@@ -126,7 +120,7 @@ const PRUNE_THRESHOLD = 256;
 const UNKNOWN = { service: 'unknown', method: 'unknown', stream: 'none', hasInputSchema: false } as const;
 
 /** The server warns when it rejects a call with one of these codes, because the cause may be its own configuration. */
-const WARNED_CODES = ['malformed', 'too-large', 'overloaded'];
+const WARNED_CODES: readonly string[] = ['malformed', 'too-large', 'overloaded'] satisfies WarningCode[];
 
 /** The estimated memory of an open call on a transport, without its input. */
 const CALL_BYTES = { single: 4 << 10, stream: 10 << 10 };
@@ -147,7 +141,7 @@ export class RpcServer implements AsyncDisposable {
   /** @internal */
   readonly clock: Clock;
   /** @internal */
-  readonly warnOnce: WarnOnce;
+  readonly warner: Warner;
   /** @internal */
   readonly memory = new CallMemory();
   readonly #services: CallServices;
@@ -173,14 +167,14 @@ export class RpcServer implements AsyncDisposable {
     const services = checkList('services', options.services, 'results of implement()');
     this.clock = options.clock ?? systemClock;
     const logFieldsOf = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
-    this.#report = reporter<[CallContext]>(options, 'a call failed on the server', logFieldsOf);
+    const reporter = (this.warner = new Reporter<[CallContext]>(options));
+    this.#report = reporter.failures('a call failed on the server', logFieldsOf);
     this.#reportsAsWarning = !resolveOnError(options) && options.log === undefined;
-    this.warnOnce = createWarnOnce(options);
     this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
     this.routes = buildRoutes(services, this.middleware, checkCodecs(options.codecs));
     this.#callsWithSignals = new OpenCalls(this.clock);
-    const { memory, warnOnce } = this;
-    this.#services = { signals: this.#callsWithSignals, memory, report: this.#report, warnOnce };
+    const { memory, warner } = this;
+    this.#services = { signals: this.#callsWithSignals, memory, report: this.#report, warner };
   }
 
   /**
@@ -204,7 +198,7 @@ export class RpcServer implements AsyncDisposable {
    * @throws QuorateError with code `already-served` when another server listens there
    */
   listen(transport: Transport, options: ListenOptions = {}): void {
-    const { maxCalls } = checkOptionKeys('listen', options, 'maxCalls', this.warnOnce);
+    const { maxCalls } = checkOptionKeys('listen', options, 'maxCalls', this.warner);
     const limit = new CallLimit(maxCalls, this.memory, CALL_BYTES);
     this.#lifetime.requireOpen();
     const endpoint = Endpoint.of(transport, this.clock);
@@ -276,7 +270,11 @@ export class RpcServer implements AsyncDisposable {
   #warnOfRefusal({ service, method, isLogged }: ServedCall, { code, message }: QuorateError): void {
     const summary = `the server refused a call of ${service}/${method} as ${code}`;
     if (!isLogged)
-      this.warnOnce(summary, code, () => `${summary}: ${message} (the logging middleware shows each such call)`);
+      this.warner.warnOnce(
+        code as WarningCode,
+        summary,
+        () => `${summary}: ${message} (the logging middleware shows each such call)`,
+      );
   }
 
   /** @internal */
@@ -413,7 +411,7 @@ export class RpcServer implements AsyncDisposable {
    * the transport closes.
    */
   close(options: CloseOptions = {}): Promise<void> {
-    checkOptionKeys('close', options, 'timeoutMs', this.warnOnce);
+    checkOptionKeys('close', options, 'timeoutMs', this.warner);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, integer: false });
     return this.#lifetime.close(() => this.#close(timeoutMs));
   }

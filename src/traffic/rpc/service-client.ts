@@ -5,7 +5,7 @@
 import { unpackTypes } from '../../base/codec/value-types.ts';
 import { ClosedError, InvalidOptionError } from '../../base/core/errors.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
-import { createWarnOnce, type WarnOnce } from '../../base/core/report.ts';
+import { processWarner, type Warner } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
 import { checkSignal, withAnySignal } from '../../base/waiting/index.ts';
 import { JSON_TYPE, preferredCodecs, type CallCodec } from './codecs.ts';
@@ -51,7 +51,7 @@ export interface ClientSettings {
   /** Sends the call to a server, and returns the answer. */
   readonly send: (input: unknown, call: OutgoingCall) => Promise<unknown>;
   /** @internal */
-  readonly warnOnce?: WarnOnce;
+  readonly warner?: Warner;
   /** The client's option `codecs`. */
   readonly codecs?: readonly CallCodec[];
 }
@@ -105,12 +105,12 @@ const CALL_KEYS = 'signal timeoutMs metadata within key onMetadata';
 type AnyCall = (input: unknown, options?: CallOptions) => unknown;
 
 function createMethodCaller(service: string, name: string, method: Method, settings: ClientSettings): AnyCall {
-  const { timeoutMs, middleware, send, warnOnce = createWarnOnce({}) } = settings;
+  const { timeoutMs, middleware, send, warner = processWarner } = settings;
   const { output, stream } = method;
   const isStream = streamsOutput(stream);
   const handler = compose(middleware, isStream ? untilRead(send) : withValidation(method, send));
   const path = `${service}/${name}`;
-  const called = { service, name, head: new CallHead(path), method, warnOnce };
+  const called = { service, name, head: new CallHead(path), method, warner };
   const begin: StartCall = (input, options, reader) => {
     try {
       const call = new OutgoingCall(called, timeoutMs, options);
@@ -127,12 +127,11 @@ function createMethodCaller(service: string, name: string, method: Method, setti
     return (input, options) => {
       if (options === undefined) return begin(input);
       const hasBothSignals =
-        checkOptionKeys(path, options, CALL_KEYS, warnOnce).signal !== undefined &&
-        options.within?.signal !== undefined;
+        checkOptionKeys(path, options, CALL_KEYS, warner).signal !== undefined && options.within?.signal !== undefined;
       return hasBothSignals ? withBothSignals(begin, input, options) : begin(input, options);
     };
   }
-  return (input, options) => itemsOf(begin, output, input, checkOptionKeys(path, options, CALL_KEYS, warnOnce));
+  return (input, options) => itemsOf(begin, output, input, checkOptionKeys(path, options, CALL_KEYS, warner));
 }
 
 type StartCall = (input: unknown, options?: CallOptions, reader?: ItemReader) => Promise<unknown>;

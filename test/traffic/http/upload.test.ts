@@ -8,7 +8,7 @@ import { MAX_DRAINED_BYTES, Upload } from '../../../src/traffic/http/node/upload
 describe('an upload', () => {
   function setUp() {
     const incoming = Object.assign(new PassThrough(), { socket: new PassThrough(), headers: {} });
-    return { incoming, upload: new Upload(incoming as unknown as IncomingMessage, () => {}) };
+    return { incoming, upload: new Upload(incoming as unknown as IncomingMessage, () => {}, processWarner) };
   }
 
   it('is drained up to the limit, and no further', async () => {

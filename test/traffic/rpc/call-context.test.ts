@@ -18,7 +18,7 @@ function setUp(timeoutMs = 70) {
     signals,
     memory: new CallMemory(),
     report() {},
-    warnOnce() {},
+    warner: { warn() {}, warnOnce() {} },
   });
   return { clock, caller, signals, call };
 }

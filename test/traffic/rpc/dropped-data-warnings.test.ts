@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { resetWarnings, warnOnce } from '../../../src/base/core/report.ts';
+import { resetWarnings, processWarner } from '../../../src/base/core/report.ts';
 import { answerMetadata, implement, RequestError, type CallContext } from '../../../src/entries/rpc.ts';
 import { withMetadata } from '../../../src/traffic/rpc/header-metadata.ts';
 import { propagateMetadata } from '../../../src/traffic/rpc/metadata.ts';
@@ -33,13 +33,13 @@ it('gRPC warns of a header that is set after the first item', async () => {
 
 it('using a metadata name that gRPC reserves logs a warning', () => {
   const warnings = catchWarnings();
-  withMetadata({}, { host: 'a', 'grpc-trace-bin': 'AQ==', 'grpc-cost': '1', 'grpc-more': '2' }, warnOnce);
+  withMetadata({}, { host: 'a', 'grpc-trace-bin': 'AQ==', 'grpc-cost': '1', 'grpc-more': '2' }, processWarner);
   expect(warnings).toMatchObject(warningAbout('grpc-cost'));
 });
 
 it('global metadata that cannot be propagated causes a warning', () => {
   const warnings = catchWarnings();
-  propagateMetadata({ local: 'é', 'global-plain': 'e', 'global-tenant': 'é' }, {}, warnOnce);
+  propagateMetadata({ local: 'é', 'global-plain': 'e', 'global-tenant': 'é' }, {}, processWarner);
   expect(warnings).toMatchObject(warningAbout('global-tenant'));
 });
 

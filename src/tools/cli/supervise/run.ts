@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
 import { isTemporary } from '../../../base/core/error-meaning.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { warn as warnOnce } from '../../../base/core/report.ts';
+import { processWarner } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { sleep, sleepInBackground } from '../../../base/waiting/index.ts';
 import { AgentClient, type FoundStatus } from '../../supervisor/agent/agent-client.ts';
@@ -149,7 +149,7 @@ async function runUntilSignal(agent: Agent, config: Configuration, watchdog: Abo
     await member?.close();
     return signal;
   } finally {
-    await openedFleet?.store.close().catch((cause: unknown) => warnOnce({}, 'not-closed', reasonOf(cause)));
+    await openedFleet?.store.close().catch((cause: unknown) => processWarner.warn('not-closed', reasonOf(cause)));
   }
 }
 
@@ -176,7 +176,8 @@ function nextSignal(...names: readonly NodeJS.Signals[]): Promise<NodeJS.Signals
 function notifySystemd(assignment: string): void {
   if (process.env.NOTIFY_SOCKET === undefined) return;
   execFile('systemd-notify', [assignment], (error) => {
-    if (error !== null) warnOnce({}, 'not-notified', `could not send ${assignment} to systemd: ${reasonOf(error)}`);
+    if (error !== null)
+      processWarner.warn('not-notified', `could not send ${assignment} to systemd: ${reasonOf(error)}`);
   });
 }
 

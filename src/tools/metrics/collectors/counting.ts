@@ -2,7 +2,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { checkSignal, sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';
@@ -48,7 +48,9 @@ export function countInBackground<Counts>(
   checkOptionKeys(functionName, options, COUNTING_KEYS);
   const everyMs = checkNumber('everyMs', options.everyMs ?? 10_000, { min: 1, integer: false });
   const [clock, signal] = [options.clock ?? systemClock, checkSignal(options.signal)];
-  const report = reporter(options, `the ${label} on ${engine} cannot be counted, and their metrics are missing`);
+  const report = new Reporter(options).failures(
+    `the ${label} on ${engine} cannot be counted, and their metrics are missing`,
+  );
   const timeoutOptions = { clock, signal, what: engine, timeoutMs: COUNT_TIMEOUT_MS, letsProcessExit: true };
   let lastCount: { readonly counts: Counts; readonly at: number } | null = null;
   let intervalMs = everyMs;

@@ -2,7 +2,7 @@
  * Structural types and checks for `@opentelemetry/api`. The application passes that package in, so this library does
  * not depend on it.
  */
-import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { type LogOptions, Reporter } from '../../../base/core/report.ts';
 
 /** Attributes of OpenTelemetry. */
 export type Attributes = Readonly<Record<string, string | number>>;
@@ -68,15 +68,13 @@ export function checkOpenTelemetry(
   const registered = globalState?.[signal];
   const provider = signal === 'metrics' ? api.metrics.getMeterProvider() : api.trace.getTracerProvider();
   if (registered === undefined) {
-    warn(
-      options,
+    new Reporter(options).warn(
       'no-telemetry',
       `OpenTelemetry records no ${signal}: no SDK is registered for it. Start the SDK before this call`,
     );
   } else if (registered !== provider) {
     const version = String(globalState?.['version']);
-    warn(
-      options,
+    new Reporter(options).warn(
       'no-telemetry',
       `OpenTelemetry records no ${signal}: the SDK uses another copy of @opentelemetry/api, ${version}. Install one version for both; npm ls @opentelemetry/api shows them`,
     );

@@ -6,7 +6,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter } from '../../../base/core/report.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { checkSignal, holdProcess, sleep, Lifetime } from '../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -80,7 +80,7 @@ export class Agent implements AsyncDisposable {
   readonly downloads: Downloads;
   readonly #directory: string;
   readonly #settings: AgentSettings;
-  readonly #warn = reporter({}, AGENT_PROBLEM);
+  readonly #warn = new Reporter({}).failures(AGENT_PROBLEM);
   readonly #clock: Clock = systemClock;
   readonly #unlock: () => Promise<void>;
   readonly #releaseProcessHold: Cancel;

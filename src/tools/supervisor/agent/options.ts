@@ -10,7 +10,7 @@ import {
   checkRecord,
   pickOptions,
 } from '../../../base/core/options.ts';
-import { resolveOnError, reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { resolveOnError, type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { createRestartBackoff, type GrowingWaitsOptions } from '../restarts/restart-backoff.ts';
 import { checkIntensity, type IntensityOptions } from '../restarts/intensity.ts';
 import type { RestartKind, RestartStrategy, SupervisionRules } from '../restarts/supervision.ts';
@@ -196,7 +196,9 @@ export function checkAgent(options: AgentOptions, assigned: Readonly<Record<stri
     gateMs: checkNumber('gateMs', gateMs, { min: 1 }),
     outputBytes: checkNumber('outputBytes', outputBytes, { min: 1 }),
     keepRuns: checkNumber('keepRuns', keepRuns, { min: 1, max: 1000 }),
-    ...((resolveOnError(options) ?? options.log) !== undefined && { report: reporter(options, AGENT_PROBLEM) }),
+    ...((resolveOnError(options) ?? options.log) !== undefined && {
+      report: new Reporter(options).failures(AGENT_PROBLEM),
+    }),
   };
 }
 

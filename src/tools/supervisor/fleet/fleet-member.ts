@@ -5,7 +5,7 @@
  */
 import { copyData } from '../../../base/core/copy-data.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, type Report } from '../../../base/core/report.ts';
+import { type Report, Reporter } from '../../../base/core/report.ts';
 import { backOffMs, sleepInBackground, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
 import { Election } from '../../../services/coordination/recipes/election.ts';
@@ -79,7 +79,10 @@ export class FleetMember implements AsyncDisposable {
 
   /** @internal */
   constructor(fleet: Fleet, options: FleetMemberOptions) {
-    this.#options = { ...options, report: options.report ?? reporter({}, 'a member of the fleet has a problem') };
+    this.#options = {
+      ...options,
+      report: options.report ?? new Reporter({}).failures('a member of the fleet has a problem'),
+    };
     const version = { type: 'text', description: 'the new version' } as const;
     this.commands = {
       deploy: {

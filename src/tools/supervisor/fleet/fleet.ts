@@ -1,7 +1,7 @@
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
-import { reporter, createWarnOnce, type Report, type ReportOptions, type WarnOnce } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
 import { checkSignal, sleep, retryTemporary } from '../../../base/waiting/index.ts';
 import { nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
@@ -72,14 +72,14 @@ export class Fleet {
   readonly #rules: UpgradeRules;
   readonly #ttlMs: number;
   readonly #report: Report;
-  readonly #warnOnce: WarnOnce;
+  readonly #warner: Warner;
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, options: FleetOptions = {}) {
     const { rollout, gate = null, gateMs = 5000, ttlMs = 15_000 } = checkOptions('options', options);
     checkOptionKeys('Fleet', options, 'rollout gate gateMs ttlMs onError log');
-    this.#warnOnce = createWarnOnce(options);
-    this.#report = reporter(options, 'a member of the fleet has a problem');
+    const reporter = (this.#warner = new Reporter(options));
+    this.#report = reporter.failures('a member of the fleet has a problem');
     this.#store = store;
     this.#name = checkName('name', name);
     this.#prefix = `fleets/${name}/`;
@@ -107,7 +107,7 @@ export class Fleet {
     if (version !== undefined) checkVersion(version);
     const text = JSON.stringify({ programs, version });
     await this.#recordOldPlan(options);
-    await this.#store.put(`${this.#prefix}plan`, text, checkCall(options, this.#warnOnce));
+    await this.#store.put(`${this.#prefix}plan`, text, checkCall(options, this.#warner));
   }
 
   /**
@@ -172,7 +172,7 @@ export class Fleet {
 
   /** Updates the record, and retries if the controller writes it concurrently. */
   async #updateRecord(change: (view: FleetView) => FleetRecord, options: CallOptions | undefined): Promise<void> {
-    const call = checkCall(options, this.#warnOnce);
+    const call = checkCall(options, this.#warner);
     const attempt = async (): Promise<void> => {
       const view = await this.#view(call);
       const record = change(view);
@@ -189,7 +189,7 @@ export class Fleet {
 
   /** Returns the status of the fleet, from the latest reports of its agents. */
   async status(options?: CallOptions): Promise<FleetStatus> {
-    return toFleetStatus(await this.#view(checkCall(options, this.#warnOnce)));
+    return toFleetStatus(await this.#view(checkCall(options, this.#warner)));
   }
 
   /**
@@ -233,8 +233,8 @@ function withDeploy(view: FleetView, version: string): FleetRecord {
   return { ...record, change: { ...confirmChange(change, members), plan: change.plan } };
 }
 
-function checkCall(options: CallOptions | undefined, warnOnce: WarnOnce): CallOptions {
-  return { signal: checkSignal(checkOptionKeys('a call of Fleet', options, 'signal', warnOnce)?.signal) };
+function checkCall(options: CallOptions | undefined, warner: Warner): CallOptions {
+  return { signal: checkSignal(checkOptionKeys('a call of Fleet', options, 'signal', warner)?.signal) };
 }
 
 function checkName(option: string, name: string): string {

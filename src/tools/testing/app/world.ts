@@ -6,7 +6,7 @@ import type { Cancel } from '../../../base/core/clock.ts';
 import { QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, warn, type Report } from '../../../base/core/report.ts';
+import { type Report, Reporter, type Warner } from '../../../base/core/report.ts';
 import { inMicrotask } from '../../../base/core/microtask.ts';
 import type { App } from '../../../services/app/app.ts';
 import type { Settings } from '../state/options.ts';
@@ -45,7 +45,9 @@ export class AppWorld extends World {
   #pendingCalls = 0;
   #holdCount = 0;
   #released = Promise.withResolvers<void>();
-  #hasWarned = false;
+  /** Whether a process has called the app of another. The history records only the first such call. */
+  #hasCrossCall = false;
+  readonly #warner: Warner = new Reporter(this.settings.options);
 
   constructor(settings: Settings, { replay, recovery }: Partial<ExplorationRun> = {}) {
     super(settings, true);
@@ -94,7 +96,7 @@ export class AppWorld extends World {
     if (this.#pendingCalls > 0) return;
     // No call on the test app is pending that could throw the error. The test may be awaiting a client's response that
     // will never arrive, so close the clients to unblock it.
-    warn(this.settings.options, 'simulation-failed', `all clients close, because ${id} failed: ${reasonOf(error)}`);
+    this.#warner.warn('simulation-failed', `all clients close, because ${id} failed: ${reasonOf(error)}`);
     this.test.clock.after(0, () => void this.closeClients().catch(() => {}));
   }
 
@@ -120,7 +122,7 @@ export class AppWorld extends World {
   /** Returns `onError` for an app: it also records each report. */
   createReporter(id: NodeId): Report<unknown[]> {
     const { options } = this.settings;
-    const report = reporter<unknown[]>(options, `${id} of a test app failed`);
+    const report = new Reporter<unknown[]>(options).failures(`${id} of a test app failed`);
     return (error, ...details) => {
       this.record(`${id} reports: ${reasonOf(error)}`);
       report(error, ...details);
@@ -159,12 +161,12 @@ export class AppWorld extends World {
     if (simProcess === this.test) return;
     const caller = processes.getStore();
     if (caller === undefined) return this.#onDirectCall();
-    if (caller === simProcess || caller === this.test || this.#hasWarned) return;
-    this.#hasWarned = true;
+    if (caller === simProcess || caller === this.test || this.#hasCrossCall) return;
+    this.#hasCrossCall = true;
     const problem = `${caller.id} calls the app of another process (${simProcess.id}), and will hang when that crashes`;
     const remedy = 'simulated processes share module variables, so keep the app in a variable of main';
     this.record(problem);
-    warn(this.settings.options, 'simulation-failed', `${problem}; ${remedy}`);
+    this.#warner.warn('simulation-failed', `${problem}; ${remedy}`);
   }
 
   /** @throws a failure that no call of the test has thrown */

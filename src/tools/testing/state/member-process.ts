@@ -6,7 +6,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { pickOptions } from '../../../base/core/options.ts';
-import { reporter } from '../../../base/core/report.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { MemoryStore } from '../../../io/storage/memory.ts';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
@@ -74,7 +74,9 @@ export class MemberProcess implements Member {
     const incarnation: Incarnation = (this.#incarnation = { transport, journal, replica: null, isStopping: false });
     timeline.recordActivity();
     try {
-      const report = reporter({ ...options, clock: timeline.clock }, `member ${this.id} of a test cluster failed`);
+      const report = new Reporter({ ...options, clock: timeline.clock }).failures(
+        `member ${this.id} of a test cluster failed`,
+      );
       incarnation.replica = await openReplicaOn(
         {
           ...pickOptions(options, 'callTimeoutMs maxWatches maxSessions sessionTimeoutMs onWarning log'),

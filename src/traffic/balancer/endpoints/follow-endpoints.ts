@@ -1,6 +1,6 @@
 import { namesOf } from '../../../base/core/members.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { createWarnOnce, resolveOnError, type LogOptions } from '../../../base/core/report.ts';
+import { resolveOnError, type LogOptions } from '../../../base/core/report.ts';
 import type { Endpoint } from '../../members/endpoint.ts';
 import {
   checkAllowEmpty,
@@ -77,8 +77,7 @@ export async function followEndpoints(
   source: Members,
   options: FollowEndpointsOptions = {},
 ): Promise<void> {
-  const warn = createWarnOnce(options);
-  checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes', warn);
+  checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes');
   checkBalancer('balancer', balancer);
   const { signal, onEndpoints } = options;
   const onError = resolveOnError(options) ?? sourceReporter(options, source);

@@ -9,7 +9,7 @@ import { isQuorateError } from '../../../base/core/errors.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { afterEffects, hadNoEffect } from '../../../base/core/outcome.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { warnOnce } from '../../../base/core/report.ts';
+import { processWarner } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import {
   holdProcessUntil,
@@ -115,7 +115,11 @@ function countsAsFailure(isFailure: (error: unknown) => boolean, error: unknown)
   try {
     return ignoreRejection(isFailure(error));
   } catch (thrown) {
-    warnOnce('isFailure', 'invalid-option', () => `isFailure threw, so the error counts: ${reasonOf(thrown)}`);
+    processWarner.warnOnce(
+      'invalid-option',
+      'isFailure',
+      () => `isFailure threw, so the error counts: ${reasonOf(thrown)}`,
+    );
     return true;
   }
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { wasNotSent } from '../../../base/core/error-meaning.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { warnOnce } from '../../../base/core/report.ts';
+import { processWarner } from '../../../base/core/report.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import { holdProcessUntil } from '../../../base/waiting/index.ts';
@@ -129,7 +129,7 @@ export async function retrying<Context, T>(
 function mayRetry(error: unknown, rules: RetryOptions): boolean {
   const { idempotent, wasNotDone, isRetryable } = rules;
   if (idempotent === undefined && wasNotDone === undefined && wasNotSent(error) && !canRepeat(error, rules))
-    warnOnce('not retried', 'invalid-option', () => NOT_RETRIED_WARNING);
+    processWarner.warnOnce('invalid-option', 'not retried', () => NOT_RETRIED_WARNING);
   if (isRetryable === undefined) return isSafeToRepeat(error, rules);
   return canRepeat(error, rules) && ignoreRejection(isRetryable(error));
 }

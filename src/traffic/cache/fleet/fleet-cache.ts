@@ -11,7 +11,7 @@ import { listMembers, type FixedMembers, type ListedMember } from '../../../base
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { resolveOnError, reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { resolveOnError, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
 import { HashRing } from '../../../base/hashing/ring.ts';
@@ -152,7 +152,7 @@ export class FleetCache<Value> implements AsyncDisposable {
   constructor(options: FleetCacheOptions<Value>) {
     const { transport, members, channelName = 'cache' } = options;
     checkOptionKeys('FleetCache', options, `${CACHE_KEYS} transport members channelName hotTtlMs ownerTimeoutMs`);
-    this.#report = reporter(options, 'a fleet cache could not load a value or reach a member');
+    this.#report = new Reporter(options).failures('a fleet cache could not load a value or reach a member');
     const onError = (error: unknown): void => {
       if (!this.#lifetime.isClosed) this.#report(error); // after `close`, all requests fail
     };

@@ -2,6 +2,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import type { ListedMember } from '../../../base/core/members.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import type { Follower } from '../../../base/waiting/feed.ts';
 import { soon } from '../../../base/waiting/index.ts';
 import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
@@ -41,6 +42,7 @@ export class HeartbeatGroup {
   readonly #heartbeats: Heartbeats;
   readonly #clock: Clock;
   readonly #options: Options;
+  readonly #reporter: Reporter;
   readonly #sources = new Sources();
   #members: MemberList | undefined;
   /** Runs the waits of `ready`. */
@@ -60,7 +62,8 @@ export class HeartbeatGroup {
   #cancelWarmUp: Cancel | undefined;
   #cancelAnswerWait: Cancel | undefined;
 
-  constructor(heartbeats: Heartbeats, clock: Clock, options: Options) {
+  constructor(heartbeats: Heartbeats, clock: Clock, options: Options, reporter: Reporter) {
+    this.#reporter = reporter;
     this.#heartbeats = heartbeats;
     this.#clock = clock;
     this.#options = options;
@@ -182,7 +185,7 @@ export class HeartbeatGroup {
   }
 
   endpoints(options: SourceOptions = {}): EndpointSource {
-    checkOptionKeys('endpoints', options, 'signal', this.#options);
+    checkOptionKeys('endpoints', options, 'signal', this.#reporter);
     const source = this.#sources.open(
       options,
       (follower) => this.#newest(follower),

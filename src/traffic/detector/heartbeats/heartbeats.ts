@@ -11,9 +11,9 @@ import { reasonOf } from '../../../base/core/reason.ts';
 import {
   resolveLogOption,
   resolveOnError,
-  reporter,
   type Report,
   type ReportOptions,
+  Reporter,
 } from '../../../base/core/report.ts';
 import { processOfWorkerThread, systemClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
@@ -154,7 +154,8 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = options.clock ?? systemClock;
     this.#log = resolveLogOption(options);
-    this.#report = reporter(options, 'heartbeats have too many peers');
+    const reporter = new Reporter(options);
+    this.#report = reporter.failures('heartbeats have too many peers');
     const members = checkGroupMembers(options.members);
     const fields = parseGpidFields(formatGpid(options.gpid));
     const gpid = { ...fields, startTimeUs: startTimeInThread(fields) };
@@ -163,7 +164,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     const machineOptions = Object.create(options, { gpid: { value: incarnation.gpid } }) as HeartbeatOptions;
     const state = initialState(options);
     const channel = transport.channel(channelName);
-    this.#link = new HeartbeatLink(channel, transport, options);
+    this.#link = new HeartbeatLink(channel, transport, reporter);
     this.#machine = new HeartbeatMachine(machineOptions, state, this.#link);
     this.#localId = transport.id;
     this.#driver = new Driver({
@@ -184,7 +185,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
       timedOut: (from) => this.#driver.input({ type: 'message', from, message: { type: 'silence' } }),
     });
     this.#driver.start();
-    this.#group = new HeartbeatGroup(this, this.#clock, options);
+    this.#group = new HeartbeatGroup(this, this.#clock, options, reporter);
     if (members !== undefined) this.#group.follow(members);
   }
 

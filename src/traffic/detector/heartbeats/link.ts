@@ -1,6 +1,6 @@
 /** Sends heartbeat messages on a transport channel, and reads the transport's message counts. */
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../../base/core/report.ts';
+import { processWarner, type Warner } from '../../../base/core/report.ts';
 import { trySend, type Channel, type DropReason, type Transport } from '../../../base/core/transport.ts';
 import type { Heartbeat, HeartbeatMessage } from './messages.ts';
 import type { HeartbeatLinkStatus } from './options.ts';
@@ -28,13 +28,13 @@ export class HeartbeatLink implements HeartbeatLinkStatus {
   readonly #dropsInARow = new Map<NodeId, number>();
   /** The number of heartbeats that found a new peer unreachable; `Infinity` once it was reached. */
   readonly #initialDrops = new Map<NodeId, number>();
-  readonly #warnOnce: WarnOnce;
+  readonly #warner: Warner;
   /** A cache of the number of messages that the transport has received from each peer. */
   #receivedCounts = new Map<NodeId, number>();
   #receivedValidUntil = -Infinity;
 
-  constructor(channel: Channel, transport: Partial<Pick<Transport, 'id' | 'status'>>, options: LogOptions = {}) {
-    this.#warnOnce = createWarnOnce(options);
+  constructor(channel: Channel, transport: Partial<Pick<Transport, 'id' | 'status'>>, warner: Warner = processWarner) {
+    this.#warner = warner;
     this.#channel = channel;
     this.#transport = transport;
   }
@@ -100,7 +100,7 @@ export class HeartbeatLink implements HeartbeatLinkStatus {
   }
 
   #warn(message: string, kind: string): void {
-    this.#warnOnce(`heartbeat ${kind}`, 'heartbeat-dropped', () => message);
+    this.#warner.warnOnce('heartbeat-dropped', `heartbeat ${kind}`, () => message);
   }
 
   /** Sends `silence` only once, and only to a peer that expects more heartbeats. */

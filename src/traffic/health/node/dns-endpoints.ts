@@ -7,7 +7,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { reporter, type LogOptions, type Report } from '../../../base/core/report.ts';
+import { type LogOptions, type Report, Reporter } from '../../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { backOffMs, Feed } from '../../../base/waiting/index.ts';
 import type { EndpointSource } from '../../members/member-source.ts';
@@ -289,7 +289,7 @@ export class DnsEndpoints implements EndpointSource {
 
 /** Guards `onError`, so that an exception in it cannot crash the process. */
 function dnsReporter({ onError, ...options }: DnsEndpointsOptions): Report {
-  const report = reporter(options, 'a DNS query failed');
+  const report = new Reporter(options).failures('a DNS query failed');
   if (!onError) return report;
   return (error) => {
     try {

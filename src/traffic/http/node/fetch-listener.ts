@@ -2,14 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import {
-  reporter,
-  createWarnOnce,
-  redirectWarnings,
-  type Report,
-  type ReportOptions,
-  type WarnOnce,
-} from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
 import { onAbort } from '../../../base/waiting/index.ts';
 import { setNodeRequest } from '../node-requests.ts';
 import { toRequest } from './fetch-request.ts';
@@ -54,10 +47,10 @@ export function fetchListener(
   options: ReportOptions = {},
 ): (incoming: IncomingMessage | Http2ServerRequest, outgoing: ServerResponse | Http2ServerResponse) => void {
   checkOptionKeys('fetchListener', options, 'onError log');
-  const report = reporter(options, 'the handler of an HTTP request failed');
-  const warnOnce = createWarnOnce(options);
+  const reporter = new Reporter(options);
+  const report = reporter.failures('the handler of an HTTP request failed');
   return (incoming, outgoing) =>
-    void serve(handler, incoming as IncomingMessage, outgoing as ServerResponse, report, warnOnce);
+    void serve(handler, incoming as IncomingMessage, outgoing as ServerResponse, report, reporter);
 }
 
 async function serve(
@@ -65,7 +58,7 @@ async function serve(
   incoming: IncomingMessage,
   outgoing: ServerResponse,
   report: Report,
-  warnOnce: WarnOnce,
+  warner: Warner,
 ): Promise<void> {
   if (hasDisconnected(outgoing)) return;
   const disconnected = new AbortController();
@@ -77,13 +70,13 @@ async function serve(
   const reportOnce = (error: unknown): void => {
     if (error === undefined || error !== lastReported) report((lastReported = error));
   };
-  const upload = new Upload(incoming, reportOnce);
+  const upload = new Upload(incoming, reportOnce, warner);
   const exchange = { incoming, outgoing, upload, disconnected: disconnected.signal, isEnded: false };
   const onDisconnect = (): void => void (exchange.isEnded || disconnected.abort());
   incoming.once('aborted', onDisconnect);
   onResponseClosed(outgoing, onDisconnect);
   try {
-    await sendResponse(await callHandler(handler, incoming, upload, disconnected.signal, warnOnce), exchange);
+    await sendResponse(await callHandler(handler, incoming, upload, disconnected.signal), exchange);
   } catch (error) {
     if (!disconnected.signal.aborted) reportOnce(error);
     if (outgoing.headersSent) abortResponse(outgoing);
@@ -96,13 +89,12 @@ function callHandler(
   incoming: IncomingMessage,
   upload: Upload,
   signal: AbortSignal,
-  warnOnce: WarnOnce,
 ): Response | Promise<Response> {
   // `OPTIONS *` refers to the whole server, and has no URL for the handler.
   if (incoming.method === 'OPTIONS' && incoming.url === '*') return new Response(null, { status: 204 });
   let request: Request;
   try {
-    request = redirectWarnings(warnOnce, () => toRequest(incoming, upload, signal));
+    request = toRequest(incoming, upload, signal);
   } catch (error) {
     return new Response(`${reasonOf(error)}\n`, { status: 400, headers: { 'x-content-type-options': 'nosniff' } });
   }

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { onDeadline, sleep, soon, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
@@ -107,7 +107,7 @@ export class GracefulServer implements AsyncDisposable {
     this.#delayMs = checkNumber('delayMs', options.delayMs ?? 0, { min: 0, integer: false });
     this.#timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? 10_000, { min: 0, max: Infinity, integer: false });
     this.#clock = options.clock ?? systemClock;
-    this.#report = reporter(options, 'the HTTP server closed with open requests');
+    this.#report = new Reporter(options).failures('the HTTP server closed with open requests');
     setMaxListeners(Infinity, this.#stopped.signal); // each open stream adds a listener
     this.#watch();
     if (options.stopOnSignals === true) {

@@ -5,7 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import { isBytes } from '../../../base/core/bytes.ts';
 import { tryParseJson } from '../../../base/core/json.ts';
-import { warn } from '../../../base/core/report.ts';
+import type { Warner } from '../../../base/core/report.ts';
 
 /** A request with the fields that body parsers add. */
 interface ParsedRequest extends IncomingMessage {
@@ -26,14 +26,14 @@ const FORM_TYPE = /^application\/x-www-form-urlencoded\s*(;|$)/i;
  *
  * @throws Error if the original body cannot be determined
  */
-export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Array {
+export function restoreBody(incoming: ParsedRequest, headers: Headers, warner: Warner): Uint8Array {
   const type = headers.get('content-type') ?? '';
   const sentLength = Number(headers.get('content-length') ?? NaN);
   const plainLength = (headers.get('content-encoding') ?? 'identity') === 'identity' ? sentLength : NaN;
   let bytes = [incoming.rawBody, incoming.body].find(isBytes);
   if (bytes?.length === sentLength) return bytes;
   if (bytes === undefined) {
-    const text = serializeBody(incoming, type, plainLength);
+    const text = serializeBody(incoming, type, plainLength, warner);
     if (text === undefined) {
       throw new Error(
         `a middleware has read the body of the request, and it cannot be rebuilt from request.body; ${REMEDY}`,
@@ -53,7 +53,12 @@ export function restoreBody(incoming: ParsedRequest, headers: Headers): Uint8Arr
  *
  * @param length - the length of the original body in bytes; NaN if unknown
  */
-function serializeBody({ body, _body: wasParsed }: ParsedRequest, type: string, length: number): string | undefined {
+function serializeBody(
+  { body, _body: wasParsed }: ParsedRequest,
+  type: string,
+  length: number,
+  warner: Warner,
+): string | undefined {
   if (typeof body === 'string') {
     if (Buffer.byteLength(body) === length) return body;
     // A replacement character means that binary data was decoded as text, and cannot be restored.
@@ -62,7 +67,11 @@ function serializeBody({ body, _body: wasParsed }: ParsedRequest, type: string, 
     // ambiguous: it may have been sent as 1 or as "1".
     return Number.isNaN(length) && isJson(body) ? undefined : JSON.stringify(body);
   }
-  const text = JSON_TYPE.test(type) ? serializeJson(body) : FORM_TYPE.test(type) ? serializeForm(body) : undefined;
+  const text = JSON_TYPE.test(type)
+    ? serializeJson(body, warner)
+    : FORM_TYPE.test(type)
+      ? serializeForm(body)
+      : undefined;
   // Express 4 sets `body` to `{}` even when it parses nothing. Such a placeholder is not the real body, which other
   // middleware may have consumed.
   const isPlaceholder = wasParsed !== true && (text === '' || (text === '{}' && length > '{}\r\n'.length));
@@ -74,7 +83,7 @@ function isJson(text: string): boolean {
 }
 
 /** Serialises a JSON body. Returns `undefined` if it has a number such as 1e999, which would become null. */
-function serializeJson(body: unknown): string | undefined {
+function serializeJson(body: unknown, warner: Warner): string | undefined {
   let largest = 0;
   const text = JSON.stringify(body, (_, value: unknown) => {
     if (typeof value === 'number') largest = Math.max(largest, Math.abs(value));
@@ -82,7 +91,10 @@ function serializeJson(body: unknown): string | undefined {
   }) as string | undefined;
   if (!Number.isFinite(largest)) return undefined;
   if (largest > Number.MAX_SAFE_INTEGER)
-    warn({}, 'unsafe-setting', `a body parser has read a number beyond 2^53, and may have rounded it; ${REMEDY}`);
+    warner.warnOnce(
+      'unsafe-setting',
+      `a body parser has read a number beyond 2^53, and may have rounded it; ${REMEDY}`,
+    );
   return text;
 }
 

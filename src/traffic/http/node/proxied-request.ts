@@ -152,7 +152,7 @@ export abstract class ProxiedRequest implements RetryableRequest, CallListener, 
         cookie: this.#session?.forward,
         changes: this.#headerChanges,
         hopFields: this.hopFields,
-        warnOnce: this.host.warnOnce,
+        warner: this.host.warner,
       });
       this.call = new UpstreamCall(agents.of(lease.server), head, this);
     } catch (error) {

@@ -5,7 +5,7 @@ import type { ConnectionOptions, TLSSocket } from 'node:tls';
 import type { Cancel } from '../../../base/core/clock.ts';
 import { ClosedError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkTlsKeys, pickOptions } from '../../../base/core/options.ts';
-import { createWarnOnce, resolveOnError, reporter, type WarnOnce } from '../../../base/core/report.ts';
+import { resolveOnError, Reporter, type Warner } from '../../../base/core/report.ts';
 import { canonicalIp } from '../../../base/id/ip.ts';
 import { Deadlines, onAbort, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import { checkServerName } from '../../../io/client/tls.ts';
@@ -52,7 +52,7 @@ export class ProxyHost {
   readonly preserveHost: boolean;
   readonly forwarded: boolean;
   readonly ignoreClientAbort: boolean;
-  readonly warnOnce: WarnOnce;
+  readonly warner: Warner;
   readonly requestHeaders: ((request: IncomingMessage) => ParsedHeaderChanges) | undefined;
   readonly responseHeaders: ((answer: IncomingMessage, request: IncomingMessage) => ParsedHeaderChanges) | undefined;
   /** Client information, cached per connection. */
@@ -85,14 +85,16 @@ export class ProxyHost {
     this.responseHeaders = parseHeaderOption('responseHeaders', options.responseHeaders);
     this.#isTrustedProxy = trustedProxies(trusted);
     this.#renderErrorPage = page;
-    this.report = reporter(options, 'the reverse proxy could not answer a request');
+    const reporter = (this.warner = new Reporter(options));
+    this.report = reporter.failures('the reverse proxy could not answer a request');
     this.#hasOnError = Boolean(resolveOnError(options));
     const setsCookie = isOwnCookie(sticky);
     this.pool = new ServerPool(poolOptions, {
       name: NAME,
       parseName: (option, server) => parseOrigin(option, server, tls === undefined ? 'http' : 'https'),
       checks: pathChecks(options.checks, (path) => createHealthCheck(path, tls)),
-      sticky: sticky === undefined || setsCookie ? undefined : parseSticky(sticky, options),
+      sticky: sticky === undefined || setsCookie ? undefined : parseSticky(sticky, reporter),
+      reporter,
     });
     const { clock } = this.pool;
     try {
@@ -118,7 +120,6 @@ export class ProxyHost {
       isOpen: ({ deadline: due }, deadline) => due === deadline,
       expire: (proxied) => proxied.expire(),
     });
-    this.warnOnce = createWarnOnce(options);
     this.#unwatch = signal && onAbort(signal, () => void this.close());
     if (signal?.aborted) void this.close();
   }

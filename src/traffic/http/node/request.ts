@@ -5,7 +5,7 @@
 import type { IncomingMessage } from 'node:http';
 import type { Http2ServerRequest } from 'node:http2';
 import { MalformedError } from '../../../base/core/errors.ts';
-import type { WarnOnce } from '../../../base/core/report.ts';
+import type { Warner } from '../../../base/core/report.ts';
 import {
   addField,
   filterFields,
@@ -39,7 +39,7 @@ export interface RequestHeadOptions {
   readonly changes: ParsedHeaderChanges | undefined;
   /** The hop-by-hop headers that the proxy adds, such as `Upgrade`. */
   readonly hopFields: HeaderFields;
-  readonly warnOnce?: WarnOnce;
+  readonly warner?: Warner;
 }
 
 /** The method, path and headers of a forwarded request. */
@@ -181,10 +181,10 @@ function addRequestField(fields: string[], { rawHeaders }: IncomingMessage, name
 }
 
 /** Warns that a forwarding header is dropped, unless the client sent it. */
-function warnIfSetByApplication({ rawHeaders }: IncomingMessage, key: string, { warnOnce }: RequestHeadOptions): void {
+function warnIfSetByApplication({ rawHeaders }: IncomingMessage, key: string, { warner }: RequestHeadOptions): void {
   if (rawHeaders.some((sent) => sent.length === key.length && sent.toLowerCase() === key)) return;
   const message = `the reverse proxy drops ${key} from request.headers, since clients can forge it; set it with the option requestHeaders`;
-  warnOnce?.(message, 'invalid-option', () => message);
+  warner?.warnOnce('invalid-option', message);
 }
 
 function isDropped(name: string, { isTrusted }: ProxyClient): boolean {

@@ -3,6 +3,7 @@
  * leaves unread.
  */
 import type { IncomingMessage } from 'node:http';
+import type { Warner } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { waitAtMost } from '../../../base/waiting/index.ts';
 import { restoreBody } from './parsed-body.ts';
@@ -24,14 +25,16 @@ const READ_AHEAD = { highWaterMark: 64 << 10, size: (chunk: Uint8Array) => chunk
 /** Streams a Node.js request body to the handler, and drains any part that the handler does not read. */
 export class Upload {
   readonly #incoming: IncomingMessage;
+  readonly #warner: Warner;
   readonly #onAlreadyConsumed: (error: unknown) => void;
   /** The stream that receives the chunks; `null` if they are discarded. */
   #target: { readonly stream: ReadableStream; readonly controller: ReadableStreamDefaultController } | null = null;
   #isDraining = false;
 
   /** @param onAlreadyConsumed - called when the handler reads a body that middleware has consumed */
-  constructor(incoming: IncomingMessage, onAlreadyConsumed: (error: unknown) => void) {
+  constructor(incoming: IncomingMessage, onAlreadyConsumed: (error: unknown) => void, warner: Warner) {
     this.#incoming = incoming;
+    this.#warner = warner;
     this.#onAlreadyConsumed = onAlreadyConsumed;
   }
 
@@ -47,7 +50,7 @@ export class Upload {
   body(headers: Headers): ReadableStream<Uint8Array> | Uint8Array {
     if (!this.#incoming.readableDidRead) return this.#incoming.readableEnded ? new Uint8Array(0) : this.#stream();
     try {
-      return restoreBody(this.#incoming, headers);
+      return restoreBody(this.#incoming, headers, this.#warner);
     } catch (error) {
       const pull = (): never => {
         this.#onAlreadyConsumed(error);

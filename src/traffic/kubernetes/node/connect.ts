@@ -2,7 +2,7 @@ import { formatAddress, isLoopback } from '../../../base/core/address.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { checkLabel } from '../calls.ts';
 import { KubernetesClient, type ApiConnection } from '../client.ts';
@@ -89,7 +89,7 @@ export async function connectKubernetes(options: KubernetesOptions = {}): Promis
  * that its token is never sent to another cluster.
  */
 function selectServiceAccount(options: KubernetesOptions, clock: Clock): ServiceAccountFiles | undefined {
-  const report = reporter(options, 'the credentials for Kubernetes were not renewed');
+  const report = new Reporter(options).failures('the credentials for Kubernetes were not renewed');
   const { serviceAccountFolder: folder = options.url === undefined ? POD_FOLDER : undefined } = options;
   if (folder === undefined) return undefined;
   if (typeof folder === 'string' && folder !== '') return new ServiceAccountFiles(folder, clock, report);

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import type { LimitAlgorithm, RateRule } from '../limits/algorithm.ts';
 import { gcraWithDebt } from '../limits/gcra.ts';
@@ -48,10 +48,11 @@ export class DividedRateLimiter implements Policy {
     checkOptionKeys('DividedRateLimiter', options, DIVIDED_KEYS);
     const { members = 1, maxMembers = 1000 } = options;
     this.#maxMembers = checkNumber('maxMembers', maxMembers, { min: 1 });
-    this.#report = reporter(options, 'the rate limiter keeps its previous member count');
+    const reporter = new Reporter(options);
+    this.#report = reporter.failures('the rate limiter keeps its previous member count');
     const limiterOptions = pickOptions(options, 'limit windowMs burst maxKeys clock');
     this.#limiter = new RateLimiter({ ...limiterOptions, algorithm: (rule) => this.#delegatingAlgorithm(rule) });
-    this.#limiter.log = options.log;
+    this.#limiter.warner = reporter;
     this.#clock = options.clock ?? systemClock;
     this.#share = this.#shareOf(members);
   }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, pickOptions } from '../../../base/core/options.ts';
-import { reporter } from '../../../base/core/report.ts';
+import { Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { checkCharge, type RateRule } from '../limits/algorithm.ts';
 import { KeyedNumbers } from '../limits/keyed-numbers.ts';
@@ -115,7 +115,9 @@ export abstract class SharedRateLimiter implements Policy {
       timeoutMs: checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
       retryMs,
       clock: this.#clock,
-      report: reporter(options, `${store.name} is unavailable, so the rate limiter follows whenAway: '${whenAway}'`),
+      report: new Reporter(options).failures(
+        `${store.name} is unavailable, so the rate limiter follows whenAway: '${whenAway}'`,
+      ),
     });
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { sha256, systemClock } from '../../../base/core/system.ts';
 import { autocommitWrite } from '../../../io/sql/autocommit.ts';
 import type { Database, SqlDialect } from '../../../io/sql/database.ts';
@@ -78,7 +78,7 @@ export class SqlStore implements LimitStore {
     this.prefix = prefix;
     this.#table = table;
     this.#clock = options.clock ?? systemClock;
-    this.#report = reporter(options, `could not delete expired rows from ${table.name}`);
+    this.#report = new Reporter(options).failures(`could not delete expired rows from ${table.name}`);
   }
 
   async charge(charges: readonly Charge[], capacity: number, signal?: AbortSignal): Promise<readonly number[]> {

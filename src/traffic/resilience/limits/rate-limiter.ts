@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { processWarner } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 import { checkCharge, type LimitAlgorithm, type RateRule } from './algorithm.ts';
@@ -66,9 +66,10 @@ export class RateLimiter implements Policy {
   #evictedBefore = 0;
   #allowed = 0;
   #refused = 0;
-  #hasWarned = false;
-  /** The logger for warnings, set by a limiter that wraps this one. @internal */
-  log: LogOptions['log'];
+  /** Built once, because every call warns after the first eviction. */
+  #evictionWarning: string | undefined;
+  /** A limiter that wraps this one replaces it with its own. @internal */
+  warner = processWarner;
 
   /** @throws InvalidOptionError */
   constructor(options: RateLimiterOptions) {
@@ -91,7 +92,7 @@ export class RateLimiter implements Policy {
    * @throws InvalidOptionError if an option is invalid; the limit then stays unchanged
    */
   setLimit(options: Pick<RateLimiterOptions, 'limit' | 'windowMs' | 'burst'>): void {
-    checkOptionKeys('setLimit', options, 'limit windowMs burst', this);
+    checkOptionKeys('setLimit', options, 'limit windowMs burst', this.warner);
     const rule = readRule(options);
     const { limit, windowMs, burst } = this.#rule;
     if (rule.limit === limit && rule.windowMs === windowMs && rule.burst === burst) return;
@@ -134,7 +135,7 @@ export class RateLimiter implements Policy {
     if (!(calls >= 0 && calls <= burst)) checkNumber('calls', calls, { min: 0, max: burst });
     const at = this.#keys.offsetOf(key, now);
     const { numbers, forgotten } = this.#keys;
-    if (forgotten > 0 && !this.#hasWarned) this.#warnOfEviction();
+    if (forgotten > 0) this.#warnOfEviction();
     if (this.#algorithm.waitMs(numbers, at, calls, now) > 0) {
       this.#refused++;
       return false;
@@ -213,9 +214,10 @@ export class RateLimiter implements Policy {
   }
 
   #warnOfEviction(): void {
-    this.#hasWarned = true;
-    const problem = `a rate limiter has too many keys for maxKeys (${this.#maxKeys}), so limits may be reset early`;
-    warn({ log: this.log }, 'store-full', `${problem}; raise maxKeys to twice the number of keys in a window`);
+    this.warner.warnOnce(
+      'store-full',
+      (this.#evictionWarning ??= `a rate limiter has too many keys for maxKeys (${this.#maxKeys}), so limits may be reset early; raise maxKeys to twice the number of keys in a window`),
+    );
   }
 }
 

@@ -4,7 +4,7 @@ import { parseAddress } from '../../../base/core/address.ts';
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
 import { isRecord } from '../../../base/core/members.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { reporter, type Report } from '../../../base/core/report.ts';
+import { type Report, Reporter } from '../../../base/core/report.ts';
 import { skipsInvalid } from '../../members/follow-source.ts';
 import { Attempts, type Attempt, type AttemptsOptions } from '../attempts.ts';
 import { checkClientOptions, type ResolvedClientOptions } from '../client-options.ts';
@@ -61,7 +61,7 @@ export class GrpcClient implements AsyncDisposable {
     checkOptionKeys('grpcClient', options, OPTION_KEYS);
     const { clock, random, balancer } = (this.#options = checkClientOptions(options));
     const settings = (this.#settings = checkGrpcOptions(options));
-    const report = (this.#report = reporter(options, 'the gRPC client has a problem'));
+    const report = (this.#report = new Reporter(options).failures('the gRPC client has a problem'));
     this.#connections = new Connections({ settings, clock, report }, random);
     this.#streams = new OpenCalls(clock);
     const listOptions = { ...pickOptions(options, 'balancer allowEmpty onError log clock'), servers };
@@ -105,7 +105,7 @@ export class GrpcClient implements AsyncDisposable {
     const send = this.#servers.withDiagnostics((input, call) =>
       this.#send(options, targets.get(call.method)!, input, call),
     );
-    return serviceClient(definition, { middleware, timeoutMs, codecs, send, warnOnce: common.warnOnce });
+    return serviceClient(definition, { middleware, timeoutMs, codecs, send, warner: common.warner });
   }
 
   /** Returns the current state and counts. */
@@ -142,7 +142,7 @@ export class GrpcClient implements AsyncDisposable {
     signal?.throwIfAborted();
     if (this.#streams.size >= maxCalls)
       throw new OverloadedError('the gRPC client', `${maxCalls} open calls (maxCalls)`);
-    const fields = withMetadata(requestHeadersOf(target, authority?.text ?? to), call.metadata, this.#options.warnOnce);
+    const fields = withMetadata(requestHeadersOf(target, authority?.text ?? to), call.metadata, this.#options.warner);
     if (compresses) fields['grpc-encoding'] = 'gzip';
     const body = input instanceof OutgoingItems ? input : encodeInput(call, target.codecs, input);
     const connection = this.#connections.connectionTo(to);
@@ -150,10 +150,6 @@ export class GrpcClient implements AsyncDisposable {
     this.#streams.add(stream);
     connection.add(stream);
     return stream.output;
-  }
-
-  #checkOpen(): void {
-    this.#lifetime.requireOpen();
   }
 
   async #send(options: AttemptsOptions, target: GrpcTarget, input: unknown, call: OutgoingCall): Promise<unknown> {

@@ -123,7 +123,7 @@ export class GrpcCall extends IncomingCall {
   }
 
   protected succeed(output: Uint8Array | undefined): void {
-    const trailers = checkedFields({ 'grpc-status': '0' }, this.answerMetadata.trailers, this.server.warnOnce);
+    const trailers = checkedFields({ 'grpc-status': '0' }, this.answerMetadata.trailers, this.server.warner);
     this.#respond();
     const isLarge = output !== undefined && output.length > SMALL_BYTES;
     this.#finish(trailers, isLarge ? this.writeLarge(output) : output && this.frame(output));
@@ -132,7 +132,7 @@ export class GrpcCall extends IncomingCall {
   /** Sends the response headers, unless they were already sent. */
   #respond(metadata = this.answerMetadata.headers): void {
     if (this.#stream.headersSent || !this.isOpen) return;
-    const headers: OutgoingHttpHeaders = checkedFields(this.#responseHeaders(), metadata, this.server.warnOnce);
+    const headers: OutgoingHttpHeaders = checkedFields(this.#responseHeaders(), metadata, this.server.warner);
     if (this.cookies !== undefined) headers['set-cookie'] = [headers['set-cookie'] ?? [], this.cookies].flat();
     this.#stream.respond(headers, WITH_TRAILERS);
   }
@@ -147,7 +147,7 @@ export class GrpcCall extends IncomingCall {
     const [headers, customTrailers] = [this.answerMetadata.headers, this.answerMetadata.trailers].map(validOrEmpty);
     const publicError = toPublicError(error);
     const status = statusOf(publicError, this.path, MAX_DETAIL_BYTES);
-    const trailers = withMetadata(statusFields(status), customTrailers!, this.server.warnOnce);
+    const trailers = withMetadata(statusFields(status), customTrailers!, this.server.warner);
     if (Object.keys(headers!).length > 0 || this.cookies !== undefined) this.#respond(headers);
     if (this.#stream.headersSent) return this.#finish(trailers, this.writing);
     if (this.isOpen) this.#stream.respond({ ...this.#responseHeaders(), ...trailers }, { endStream: true });

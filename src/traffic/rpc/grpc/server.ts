@@ -5,7 +5,7 @@ import { formatAddress } from '../../../base/core/address.ts';
 import { isInstance } from '../../../base/core/copies.ts';
 import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
 import { pickOptions } from '../../../base/core/options.ts';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { onAbort, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import { listen } from '../../../io/transport/tcp/address.ts';
 import { fetchListener } from '../../http/node/fetch-listener.ts';
@@ -63,7 +63,7 @@ export class GrpcServer implements AsyncDisposable {
     const { tls, http = notGrpc, delayMs, timeoutMs, ...settings } = (this.#settings = checkServerOptions(options));
     const reporting: ReportOptions = pickOptions(options, 'onError log');
     const onRequest = fetchListener(http, reporting);
-    this.#report = reporter(options, 'the gRPC server has a problem');
+    this.#report = new Reporter(options).failures('the gRPC server has a problem');
     this.#calls = new GrpcServerCalls({ ...this.#settings, callMemory: server.memory }, clock, this.#report);
     this.#health = new Health(servicesOf(server), () => !this.#lifetime.isClosed && server.status().state === 'open');
     const shared = { clock, onError: this.#report };

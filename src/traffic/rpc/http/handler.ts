@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter, type LogOptions } from '../../../base/core/report.ts';
+import { type LogOptions, Reporter } from '../../../base/core/report.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { CallLimit } from '../call-limit.ts';
 import { JSON_TYPE } from '../codecs.ts';
@@ -92,7 +92,7 @@ export function httpHandler(
     throw new InvalidOptionError('challenge', challenge, 'one line of ASCII, such as Basic realm="shop"');
   }
   const maxBodyBytes = checkNumber('maxBodyBytes', options.maxBodyBytes ?? 1 << 20, { min: 1 });
-  const report = reporter(options, 'httpHandler could not serve a request');
+  const report = new Reporter(options).failures('httpHandler could not serve a request');
   const calls = new CallLimit(options.maxCalls, server.memory, CALL_BYTES);
   const memory = new MessageMemory(server.clock);
   const settings = { server, prefix, maxBodyBytes, challenge, report, calls, memory };

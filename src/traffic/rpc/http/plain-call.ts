@@ -154,7 +154,7 @@ export class PlainCall extends FetchCall {
 
   /** @throws RequestError with code `internal` for a header that is not valid */
   #handlerHeaders(headers = this.answerMetadata.headers): HeaderList {
-    return Object.keys(headers).length === 0 ? [] : headerListOf(headers, this.server.warnOnce);
+    return Object.keys(headers).length === 0 ? [] : headerListOf(headers, this.server.warner);
   }
 
   #scheduleKeepAlive(): void {
@@ -174,9 +174,9 @@ export class PlainCall extends FetchCall {
   protected sendError(error: unknown): void {
     const publicError = toPublicError(error);
     if (this.output !== undefined)
-      return this.finish(writeError(publicError, this.server.warnOnce, (body) => encodeLine({ error: body })));
+      return this.finish(writeError(publicError, this.server.warner, (body) => encodeLine({ error: body })));
     const type = answerType(this.request, COMMON_CODECS);
-    const bytes = writeError(publicError, this.server.warnOnce, (body) => COMMON_CODECS.get(type)!.encode(body));
+    const bytes = writeError(publicError, this.server.warner, (body) => COMMON_CODECS.get(type)!.encode(body));
     this.respondError(
       publicError,
       httpStatusOf(publicError),

@@ -6,7 +6,7 @@ import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.ts';
 import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
 import { markRefusal, refusalField, withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.ts';
-import type { WarnOnce } from '../../../base/core/report.ts';
+import type { Warner } from '../../../base/core/report.ts';
 import { parseRetryAfter } from '../../../base/core/system.ts';
 import { RequestError } from '../../../io/requests/request.ts';
 import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.ts';
@@ -24,14 +24,18 @@ export interface ErrorBody {
 }
 
 /** Encodes an error. Omits the details if they cannot be encoded. */
-export function writeError<T>(error: QuorateError, warnOnce: WarnOnce, write: (body: ErrorBody) => T): T {
+export function writeError<T>(error: QuorateError, warner: Warner, write: (body: ErrorBody) => T): T {
   const { code, outcome, details } = error as RequestError;
   const message = error.message.toWellFormed(); // a message that quotes truncated input may contain a lone surrogate
   const body = { code, message, outcome, retryAfterMs: retryAfterOf(error), ...refusalField(error) };
   try {
     return write({ ...body, details });
   } catch (cause) {
-    warnOnce('details', 'not-encodable', () => `the error ${code} was sent without its details: ${reasonOf(cause)}`);
+    warner.warnOnce(
+      'not-encodable',
+      'details',
+      () => `the error ${code} was sent without its details: ${reasonOf(cause)}`,
+    );
     return write(body);
   }
 }

@@ -1,4 +1,4 @@
-import { reporter, type Report } from '../../../base/core/report.ts';
+import { type Report, Reporter } from '../../../base/core/report.ts';
 import type { Interruptible } from '../../../base/waiting/index.ts';
 import { markIncomingError } from '../errors.ts';
 
@@ -32,7 +32,7 @@ export async function sendEach(
     // Close the source without waiting: if a generator is blocked in an `await`, `return` does not settle until it
     // resumes.
     new Promise((resolve) => resolve(iterator.return?.())).catch(
-      report ?? reporter({}, 'the source of a stream threw an error while closing'),
+      report ?? new Reporter({}).failures('the source of a stream threw an error while closing'),
     );
     throw report !== undefined && (isSending || sending.isEnded) ? markIncomingError(error) : error;
   }

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Cancel } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
-import { reporter, type Report } from '../../../base/core/report.ts';
+import { type Report, Reporter } from '../../../base/core/report.ts';
 import { onAbort, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import type { ServerPool } from '../../http/server-pool.ts';
 import { PROXY_NAME, createPool, resolveSettings, type TcpProxySettings, type TcpProxyOptions } from './options.ts';
@@ -20,7 +20,7 @@ export class Tunnels {
 
   constructor(options: TcpProxyOptions) {
     this.settings = resolveSettings(options);
-    this.report = reporter(options, 'the TCP proxy dropped a connection', (client: Socket) => ({
+    this.report = new Reporter<[Socket]>(options).failures('the TCP proxy dropped a connection', (client: Socket) => ({
       client: client.remoteAddress,
     }));
     this.pool = createPool(options);

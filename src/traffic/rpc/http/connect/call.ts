@@ -1,6 +1,6 @@
 /** The server side of the Connect protocol (connectrpc.com), which carries gRPC-style calls over ordinary HTTP. */
 import { MalformedError, type QuorateError } from '../../../../base/core/errors.ts';
-import type { WarnOnce } from '../../../../base/core/report.ts';
+import type { Warner } from '../../../../base/core/report.ts';
 import { encoder } from '../../../../base/core/utf8.ts';
 import { RequestError } from '../../../../io/requests/request.ts';
 import { SMALL_BYTES } from '../../budget.ts';
@@ -101,10 +101,7 @@ export class ConnectCall extends FetchCall {
 
   sendHeaders(metadata = this.answerMetadata.headers): void {
     if (this.output !== undefined) return;
-    this.respondStream(this.type, [
-      ['connect-accept-encoding', 'gzip'],
-      ...headerListOf(metadata, this.server.warnOnce),
-    ]);
+    this.respondStream(this.type, [['connect-accept-encoding', 'gzip'], ...headerListOf(metadata, this.server.warner)]);
   }
 
   protected override frame(bytes: Uint8Array): Uint8Array {
@@ -114,8 +111,8 @@ export class ConnectCall extends FetchCall {
   protected succeed(output: Uint8Array | undefined): void {
     const { headers, trailers } = this.answerMetadata;
     if (this.kind === 'none')
-      return this.respond(200, output!, this.type, unaryFields(headers, trailers, this.server.warnOnce));
-    const finalMessage = endMessage(trailers, this.server.warnOnce);
+      return this.respond(200, output!, this.type, unaryFields(headers, trailers, this.server.warner));
+    const finalMessage = endMessage(trailers, this.server.warner);
     this.sendHeaders();
     if (output !== undefined) void (output.length > SMALL_BYTES ? this.writeLarge(output) : this.writeSmall(output));
     this.#endStreams(finalMessage);
@@ -141,11 +138,11 @@ export class ConnectCall extends FetchCall {
         httpStatusOfConnect(body),
         json.encode(body),
         JSON_TYPE,
-        unaryFields(headers, trailers, this.server.warnOnce),
+        unaryFields(headers, trailers, this.server.warner),
       );
     } else {
       this.sendHeaders(headers);
-      this.#endStreams(endMessage(trailers, this.server.warnOnce, connectError));
+      this.#endStreams(endMessage(trailers, this.server.warner, connectError));
     }
   }
 
@@ -176,17 +173,17 @@ function messageIn(query: URLSearchParams): Uint8Array {
   }
 }
 
-function unaryFields(headers: Metadata, trailers: Metadata, warnOnce: WarnOnce): HeaderList {
-  const custom = headerListOf(headers, warnOnce).filter(([name]) => name !== 'accept-encoding');
-  return [...custom, ...headerListOf(trailers, warnOnce, 'trailer-'), ['accept-encoding', 'gzip']];
+function unaryFields(headers: Metadata, trailers: Metadata, warner: Warner): HeaderList {
+  const custom = headerListOf(headers, warner).filter(([name]) => name !== 'accept-encoding');
+  return [...custom, ...headerListOf(trailers, warner, 'trailer-'), ['accept-encoding', 'gzip']];
 }
 
 /** The flag of the end-of-stream message. */
 const END = 2;
 
 /** Builds the end-of-stream message. @throws RequestError with code `internal` for trailers that are not valid */
-function endMessage(trailers: Metadata, warnOnce: WarnOnce, error?: ConnectError): Uint8Array {
-  const fields = Object.entries(checkedFields({}, trailers, warnOnce)).map(
+function endMessage(trailers: Metadata, warner: Warner, error?: ConnectError): Uint8Array {
+  const fields = Object.entries(checkedFields({}, trailers, warner)).map(
     ([name, values]) => [name, [values].flat()] as const,
   );
   return envelope(END, json.encode({ error, metadata: fields.length > 0 ? Object.fromEntries(fields) : undefined }));

@@ -2,7 +2,7 @@
  * Parses ProtoJSON, the standard JSON form of Protobuf messages, including the special forms of well-known types such
  * as `Timestamp`.
  */
-import { warnOnce } from '../../../../base/core/report.ts';
+import { processWarner } from '../../../../base/core/report.ts';
 import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
 import { layoutOf, type Layout } from '../layout.ts';
 import { refuse } from '../field-type-error.ts';
@@ -58,7 +58,11 @@ function holdsNull({ repeated, keyType, resolvedType }: Field): boolean {
 export function isNewEnumValue({ resolvedType }: Field, json: unknown): boolean {
   if (resolvedType === null || !(typeof json === 'string' ? /^[a-z_]\w*$/i.test(json) : isInt32(json))) return false;
   const problem = `JSON has a value that is not in the enum ${nameOf(resolvedType)}`;
-  warnOnce(problem, 'malformed', () => `${problem}, so it is skipped; update the .proto file, or correct the sender`);
+  processWarner.warnOnce(
+    'malformed',
+    problem,
+    () => `${problem}, so it is skipped; update the .proto file, or correct the sender`,
+  );
   return true;
 }
 
