@@ -5,9 +5,9 @@
 import { tryOrUndefined } from '../core/callback-results.ts';
 import type { Cancel, Clock } from '../core/clock.ts';
 import { copyData } from '../core/copy-data.ts';
-import { InvalidOptionError, isQuorateError } from '../core/errors.ts';
+import { isQuorateError } from '../core/errors.ts';
 import { Listeners } from '../core/listeners.ts';
-import { checkList, checkNumber, checkOptionKeys } from '../core/options.ts';
+import { checkNumber, checkOptionKeys } from '../core/options.ts';
 import { reasonOf } from '../core/reason.ts';
 import { type Report, type ReportOptions, Reporter } from '../core/report.ts';
 import { checkSchema, type SchemaOutput, type StandardSchema } from '../core/standard-schema.ts';
@@ -109,7 +109,7 @@ export class Config<Value> implements AsyncDisposable {
     checkOptionKeys('openConfig', options, 'schema sources onError log settleMs refreshMs timeoutMs signal clock');
     const { settleMs = 100, refreshMs = Infinity, timeoutMs = 10_000 } = options;
     this.#schema = checkSchema('schema', options.schema);
-    this.#sources = checkList('sources', options.sources, 'sources').map(checkSource);
+    this.#sources = [...options.sources];
     this.#clock = options.clock ?? systemClock;
     this.#reporter = new Reporter(options);
     this.#report = this.#reporter.failures('the settings may be out of date');
@@ -241,12 +241,6 @@ export class Config<Value> implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
-}
-
-function checkSource(source: ConfigSource): ConfigSource {
-  const { name, read } = Object(source) as Partial<ConfigSource>;
-  if (typeof name === 'string' && typeof read === 'function') return source;
-  throw new InvalidOptionError('sources', source, 'sources such as defaults({ port: 8080 }), with a name and read()');
 }
 
 /**

@@ -7,7 +7,6 @@ import { networkInterfaces } from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { isMainThread, threadId } from 'node:worker_threads';
 import { InvalidOptionError } from '../core/errors.ts';
-import { isPromise } from '../core/callback-results.ts';
 import { formatGpid, parseGpid, type Gpid } from './gpid.ts';
 import { claimCounter } from './message-id.ts';
 
@@ -53,7 +52,6 @@ let cachedIp: string | undefined;
  * @throws InvalidOptionError naming the option, its value and what is allowed
  */
 export function localGpid(options: Partial<LocalGpidOptions> = {}): Gpid {
-  if (isPromise(options)) throw new InvalidOptionError('options', options, 'awaited first');
   const { ip = (cachedIp ??= findIp()), port = 0, nonce = defaultNonce() } = options;
   const resolvedNonce = nonce === true ? drawNonce() : nonce;
   const startTimeUs = Math.round(performance.timeOrigin * 1000);

@@ -1,10 +1,10 @@
 /** Evaluates a quorum system against votes, a set of members, or log indexes. */
 import { InvalidOptionError } from '../core/errors.ts';
 import type { NodeId } from '../core/node-id.ts';
-import { checkList, checkRecord } from '../core/options.ts';
+import { checkList } from '../core/options.ts';
 import { isPromise } from '../core/callback-results.ts';
 import { hasReached, highestReached } from './reached.ts';
-import { checkSystem, type QuorumSystem } from './system.ts';
+import type { QuorumSystem } from './system.ts';
 
 /** The result of a vote. `won`: a quorum said yes. `lost`: no quorum can say yes any more. `pending`: still open. */
 export type VoteResult = 'won' | 'lost' | 'pending';
@@ -26,17 +26,13 @@ const scratchVotes: number[] = [];
  * @throws InvalidOptionError unless `votes` is an object of booleans; a Map is rejected
  */
 export function tally(system: QuorumSystem, votes: Readonly<Record<NodeId, boolean>>): VoteResult {
-  const { members } = checkSystem('system', system);
-  let voted = 0;
+  const { members } = system;
   for (let i = 0; i < members.length; i++) {
     const vote = votes[members[i]!] as boolean | null | undefined;
     scratchVotes[i] = vote === true ? 1 : vote === false ? -1 : 0;
-    if (scratchVotes[i] !== 0) voted++;
-    else if (vote !== undefined && vote !== null)
+    if (scratchVotes[i] === 0 && vote !== undefined && vote !== null)
       throw new InvalidOptionError(`the vote of ${members[i]}`, vote, 'true or false');
   }
-  // If no vote was found, check that the caller did not pass a Map, whose entries are not properties.
-  if (voted === 0) checkRecord('votes', votes, 'an object with true or false for each member');
   if (hasReached(system, scratchVotes, 1)) return 'won';
   return hasReached(system, scratchVotes, 0) ? 'pending' : 'lost';
 }
@@ -61,7 +57,7 @@ export function isQuorum(system: QuorumSystem, set: Iterable<NodeId>): boolean {
  * @throws RangeError when there are fewer indexes than members
  */
 export function committedIndex(system: QuorumSystem, indexes: ArrayLike<number>): number {
-  const { length } = checkSystem('system', system).members;
+  const { length } = system.members;
   if (!(indexes.length >= length))
     throw new RangeError(`indexes has length ${indexes.length}; pass one index for each of the ${length} members`);
   return highestReached(system, indexes, 0);

@@ -15,7 +15,7 @@ import { checkSignal, holdProcess, linkAbortToBody, onAbort, onDeadline } from '
 import { isErrorStatus, isServerFailure, responseStatusOf } from '../core/http-status.ts';
 import { isUsersOwn } from '../core/outcome.ts';
 import { hasReached } from './reached.ts';
-import { checkSystem, formatSystem, isSystem, type Part, type QuorumSystem } from './system.ts';
+import { formatSystem, isSystem, type Part, type QuorumSystem } from './system.ts';
 
 /** Asks one member. It should stop when the signal aborts. */
 export type MemberRequest<Answer> = (member: NodeId, signal: AbortSignal) => PromiseLike<Answer>;
@@ -176,7 +176,7 @@ export class GatherCall<Answer> {
     system: QuorumSystem,
     options: WithAsyncAccepts<GatherOptions<Answer>, Answer>,
   ) {
-    const { members } = checkSystem('system', system);
+    const { members } = system;
     const { timeoutMs = DEFAULT_TIMEOUT_MS, signal } = options;
     const clock = options.clock ?? systemClock;
     const { hedgeAfterMs, first } = options;

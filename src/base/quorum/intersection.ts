@@ -3,7 +3,7 @@ import { QuorateError } from '../core/errors.ts';
 import type { NodeId } from '../core/node-id.ts';
 import { hasReached } from './reached.ts';
 import { PartialEvaluator, type PartialState } from './partial-evaluator.ts';
-import { checkSystem, type QuorumSystem } from './system.ts';
+import type { QuorumSystem } from './system.ts';
 
 /** How many failed partial assignments {@link disjointQuorums} memoizes before it gives up. */
 const MAX_MEMOIZED = 50_000;
@@ -44,8 +44,6 @@ export class DisjointQuorumsError extends QuorateError {
  * @throws QuorateError with code `quorums-too-complex` if the search would take too long
  */
 export function disjointQuorums(first: QuorumSystem, second: QuorumSystem): [NodeId[], NodeId[]] | null {
-  checkSystem('first', first);
-  checkSystem('second', second);
   const members = [...new Set([...first.members, ...second.members])];
   const [firstEvaluator, secondEvaluator] = [new PartialEvaluator(first), new PartialEvaluator(second)];
   /** True for members assigned to the first quorum, false for the second. */

@@ -5,7 +5,7 @@ import { checkNumber } from '../core/options.ts';
 import { requireIntersection } from './intersection.ts';
 import { checkMembers, majoritySize } from './majority.ts';
 import { checkGrid } from './systems.ts';
-import { and, checkSystem, dual, makeSystem, or, type QuorumSystem } from './system.ts';
+import { and, dual, makeSystem, or, type QuorumSystem } from './system.ts';
 
 /** The quorums for reads and for writes. Every read quorum intersects every write quorum. */
 export interface ReadWriteSystem {
@@ -15,10 +15,7 @@ export interface ReadWriteSystem {
 
 /** Distinguishes a read/write pair from a single system. @throws InvalidOptionError for any other value */
 export function isPair(system: QuorumSystem | ReadWriteSystem): system is ReadWriteSystem {
-  const value: unknown = system;
-  if (typeof value === 'object' && value !== null && 'read' in value) return true;
-  checkSystem('system', system as QuorumSystem);
-  return false;
+  return 'read' in system;
 }
 
 /**
@@ -46,10 +43,8 @@ function intersectingPair(
   second: QuorumSystem | undefined,
   names: readonly [string, string],
 ): [QuorumSystem, QuorumSystem] {
-  if (first === undefined) return [dual(checkSystem(names[1], second!)), second!];
-  checkSystem(names[0], first);
+  if (first === undefined) return [dual(second!), second!];
   if (second === undefined) return [first, dual(first)];
-  checkSystem(names[1], second);
   requireIntersection(first, second, names);
   return [first, second];
 }

@@ -3,7 +3,7 @@
  * four-number header, followed by its parts and their optional weights.
  */
 import { InvalidOptionError } from '../core/errors.ts';
-import { checkSystem, MAX_QUORUM_PARTS, type QuorumSystem } from './system.ts';
+import { MAX_QUORUM_PARTS, type QuorumSystem } from './system.ts';
 
 // A scratch stack, reused by all evaluations to avoid allocation. A Float64Array would be slower overall: V8 boxes the
 // integers read from it as doubles, and the boxed values would spread into log entries and messages.
@@ -44,9 +44,7 @@ export function hasReached({ program }: QuorumSystem, memberValues: ArrayLike<nu
  * @throws InvalidOptionError for a value that is not a number
  */
 export function reached(system: QuorumSystem, memberValues: ArrayLike<number>): number {
-  if (memberValues?.length === undefined)
-    throw new InvalidOptionError('values', memberValues, 'an array in the order of system.members');
-  return highestReached(checkSystem('system', system), memberValues, -Infinity);
+  return highestReached(system, memberValues, -Infinity);
 }
 
 /** Implements {@link reached}. A member that has no value gets the value `missing`. */

@@ -18,7 +18,7 @@ import {
   type WithAsyncAccepts,
 } from './gather.ts';
 import { checkMembers } from './majority.ts';
-import { checkSystem, or, type QuorumSystem } from './system.ts';
+import { or, type QuorumSystem } from './system.ts';
 
 /** Options of {@link sloppyQuorum}. */
 export interface SloppyQuorumOptions<Answer> extends Omit<GatherOptions<Answer>, 'first' | 'mayAsk'> {
@@ -68,7 +68,7 @@ export async function sloppyQuorum<Answer>(
 ): Promise<Gathered<Held<Answer>>> {
   checkOptionKeys('sloppyQuorum', options, `${QUORUM_KEYS} accepts stopRest fallbacks`);
   const fallbacks = checkList('fallbacks', options.fallbacks, 'members');
-  checkMembers('fallbacks', [...checkSystem('homes', homes).members, ...fallbacks]);
+  checkMembers('fallbacks', [...homes.members, ...fallbacks]);
   if (options.hedgeAfterMs !== undefined) checkNumber('hedgeAfterMs', options.hedgeAfterMs, DELAY_RANGE);
   return await new SloppyCall(request, homes, fallbacks, options).quorum.result;
 }

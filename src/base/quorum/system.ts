@@ -98,12 +98,6 @@ export function isSystem(part: unknown): part is QuorumSystem {
   return typeof part === 'object' && part !== null && 'program' in part;
 }
 
-/** Checks that a value is a quorum system, and returns it. @throws InvalidOptionError */
-export function checkSystem(name: string, system: QuorumSystem): QuorumSystem {
-  if (isSystem(system)) return system;
-  throw new InvalidOptionError(name, system, "a quorum system, such as majority(['a', 'b', 'c'])");
-}
-
 /**
  * Creates a system in which a quorum must satisfy at least `threshold` of the parts (members or nested systems).
  *
@@ -142,7 +136,7 @@ export function or(...parts: readonly Part[]): QuorumSystem {
  * @throws InvalidOptionError for a system without members
  */
 export function dual(system: QuorumSystem): QuorumSystem {
-  const { threshold, parts, weights } = checkSystem('system', system);
+  const { threshold, parts, weights } = system;
   if (threshold === 0)
     throw new InvalidOptionError('system', 'and()', 'a system with at least one member: an empty system has no dual');
   const total = weights.reduce((sum, weight) => sum + weight, 0);
@@ -152,7 +146,7 @@ export function dual(system: QuorumSystem): QuorumSystem {
 
 /** Formats a quorum system as a string: `and(a, choose(2, b, c, d))`. */
 export function formatSystem(system: QuorumSystem): string {
-  const { threshold, parts, weights } = checkSystem('system', system);
+  const { threshold, parts, weights } = system;
   const texts = parts.map((part) => (isSystem(part) ? formatSystem(part) : part));
   if (weights.some((weight) => weight !== 1)) {
     return `weighted(${threshold}, ${texts.map((text, i) => `${text}: ${weights[i]}`).join(', ')})`;

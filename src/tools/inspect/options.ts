@@ -7,7 +7,6 @@ import type { Transport } from '../../base/core/transport.ts';
 import { AllowedHosts } from '../../traffic/http/allowed-hosts.ts';
 import { Tokens, type Token } from '../../traffic/http/tokens.ts';
 import type { CommandRecord } from './commands.ts';
-import { hasMethods } from './kinds/kind.ts';
 
 /** An object that renders metrics as text, such as `Metrics` from `quorate/metrics`. */
 export interface MetricsSource {
@@ -100,12 +99,6 @@ export function checkInspectOptions(options: InspectOptions): InspectSettings {
   } = checkOptionKeys('inspect', options, INSPECT_KEYS);
   if (typeof path !== 'string' || !/^(\/[^/?#]+)*$/.test(path)) {
     throw new InvalidOptionError('path', path, "a path without a slash at its end, such as '/cluster'");
-  }
-  if (metrics !== null && !hasMethods<MetricsSource>(metrics, 'render')) {
-    throw new InvalidOptionError('metrics', metrics, 'an object with render(), such as a Metrics of quorate/metrics');
-  }
-  if (transport !== null && !hasMethods<Transport>(transport, 'channel')) {
-    throw new InvalidOptionError('transport', transport, 'a Transport');
   }
   const tokens = new Tokens(token === false ? undefined : token);
   const { payloads = tokens.isConfigured ? 'all' : 'none' } = options;

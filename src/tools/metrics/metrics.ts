@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkRecord } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { shareSeries } from './fair-share.ts';
 import { readFamily, type Labels, type MetricFamily } from './family.ts';
@@ -93,7 +93,6 @@ export class Metrics {
   constructor(options: MetricsOptions = {}) {
     const { labels = {}, maxSeries = 10_000 } = options;
     checkOptionKeys('Metrics', options, 'labels maxSeries onError log');
-    checkRecord('labels', labels, 'an object with a string for each name');
     checkLabels(Object.keys(labels));
     this.#labels = { ...labels };
     this.#maxSeries = checkNumber('maxSeries', maxSeries, { min: 1 });
@@ -110,7 +109,6 @@ export class Metrics {
    * series
    */
   add<Source>(collector: Collector<Source>, labels: Labels = {}): () => void {
-    checkRecord('labels', labels, 'an object with a string for each name');
     const sortedLabels = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1));
     const key = sortedLabels.map((label) => label.join('=')).join(', ');
     const entry: RegisteredCollector = { collector: collector as Collector, labels: { ...this.#labels, ...labels } };
@@ -233,8 +231,7 @@ const RESERVED = /_(total|created|bucket|count|sum)$/;
  * @throws InvalidOptionError when Prometheus would refuse the name of a metric or of its labels, or confuse it with
  *   another metric
  */
-function checkMetric({ type, name, help, labels }: Metric): void {
-  if (typeof help !== 'string') throw new InvalidOptionError('help', help, `a sentence about ${name}`);
+function checkMetric({ type, name, labels }: Metric): void {
   if (!NAME.test(name)) throw new InvalidOptionError('name', name, 'letters, digits and _, and not start with a digit');
   const [, suffix] = RESERVED.exec(name) ?? [];
   if (type === 'counter' && suffix !== 'total')

@@ -24,8 +24,6 @@ export interface PromClientRegistry {
  * the same error for such a name
  */
 export function registerMetrics(metrics: Metrics, registry: PromClientRegistry): () => void {
-  if (typeof (registry as Partial<PromClientRegistry> | undefined)?.registerMetric !== 'function')
-    throw new InvalidOptionError('registry', registry, 'a Registry of prom-client, such as its export register');
   let scrape: Promise<Scrape> | undefined;
   // The registry reads each metric separately, but all in the same tick. Caching the result for that tick calls
   // `collect()` only once per scrape.

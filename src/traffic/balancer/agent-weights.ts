@@ -5,7 +5,7 @@
 import { evictOldest } from '../../base/collections/evict.ts';
 import { MalformedError } from '../../base/core/errors.ts';
 import type { Balancer, NodeState } from './balancer.ts';
-import { checkBalancer, checkNode } from './checks.ts';
+import { checkNode } from './checks.ts';
 import { AGENT_DOWN, AGENT_STOPPED, type Reasons } from './reasons.ts';
 
 /** A parsed agent report. Fields that the agent did not mention are absent. */
@@ -124,7 +124,7 @@ export class AgentWeights {
 
   /** @throws InvalidOptionError */
   constructor(balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>) {
-    this.#balancer = checkBalancer('balancer', balancer);
+    this.#balancer = balancer;
   }
 
   /** The balancer that this object feeds, for `walkLayers`. @internal */

@@ -32,16 +32,6 @@ export function checkNodes(nodes: NodesLike): (readonly [node: string, weight: n
   });
 }
 
-/**
- * Checks that an option looks like a balancer, and returns it.
- *
- * @throws InvalidOptionError unless the value has the given method
- */
-export function checkBalancer<B extends object>(option: string, value: B, method: 'add' | 'pick' = 'add'): B {
-  if (typeof (value as Partial<Balancer> | undefined)?.[method] === 'function') return value;
-  throw new InvalidOptionError(option, value, 'a balancer');
-}
-
 /** Checks that an option is a balancer without servers, and returns it. @throws InvalidOptionError */
 export function checkEmpty<B extends Pick<Balancer<never>, 'nodes'>>(option: string, value: B, allowed: string): B {
   if (isEmpty(value)) return value;

@@ -1,6 +1,6 @@
 import { isQuorateError, type InvalidOptionError } from '../../base/core/errors.ts';
 import type { Balancer, NodesLike, NodeState } from './balancer.ts';
-import { checkBalancer, checkNodes } from './checks.ts';
+import { checkNodes } from './checks.ts';
 
 /**
  * Sets the list of servers: adds new ones, changes weights, removes those that are missing. Works with anything that
@@ -15,7 +15,7 @@ export function replaceNodes(
   balancer: Pick<Balancer, 'nodes' | 'add'> & { remove(node: string): unknown },
   nodes: NodesLike,
 ): void {
-  replaceValidNodes(checkBalancer('balancer', balancer), nodes);
+  replaceValidNodes(balancer, nodes);
 }
 
 /**

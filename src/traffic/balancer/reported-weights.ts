@@ -1,7 +1,7 @@
 import { checkNumber } from '../../base/core/options.ts';
 import { readTime } from '../detector/times.ts';
 import type { Balancer, NodeState } from './balancer.ts';
-import { checkBalancer, checkNode, MAX_WEIGHT } from './checks.ts';
+import { checkNode, MAX_WEIGHT } from './checks.ts';
 
 /** The load that a server reports, measured since its last report or over the last few seconds. */
 export interface LoadReport {
@@ -76,7 +76,7 @@ export class ReportedWeights {
     options: ReportedWeightsOptions = {},
   ) {
     const { blackoutMs = 10_000, expirationMs = 180_000, errorPenalty = 1 } = options;
-    this.#balancer = checkBalancer('balancer', balancer);
+    this.#balancer = balancer;
     this.#blackoutMs = checkNumber('blackoutMs', blackoutMs, { min: 0, integer: false });
     this.#expirationMs = checkNumber('expirationMs', expirationMs, { min: 1, integer: false });
     this.#errorPenalty = checkNumber('errorPenalty', errorPenalty, { min: 0, integer: false });

@@ -81,7 +81,6 @@ export class BloomFilter {
 
   /** Derives all of a key's bit positions from two hashes (Kirsch & Mitzenmacher 2006). */
   #bitsOf(key: string): number[] {
-    if (typeof key !== 'string') throw new InvalidOptionError('key', key, 'a string, such as String(id)');
     const [first, step] = [hashText(key, 1), hashText(key, 2) | 1];
     return Array.from({ length: this.#bitsPerKey }, (_, i) => (first + i * (step >>> 0)) % this.#bits);
   }

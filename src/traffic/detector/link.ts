@@ -4,7 +4,7 @@
  */
 import { countWhile } from '../../base/collections/search.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkList, checkNumber } from '../../base/core/options.ts';
+import { checkNumber } from '../../base/core/options.ts';
 
 /** The distribution of the delays of delivered messages: D in Chen, Toueg & Aguilera 2002. */
 export interface DelayDistribution {
@@ -47,9 +47,7 @@ export function exponentialDelay(meanMs: number): DelayDistribution {
  * @throws InvalidOptionError
  */
 export function empiricalDelay(samples: Iterable<number>): DelayDistribution {
-  const sorted = Float64Array.from(checkList('samples', samples, 'delays'), (ms) =>
-    checkNumber('sample', ms, { min: 0, integer: false }),
-  ).sort();
+  const sorted = Float64Array.from(samples, (ms) => checkNumber('sample', ms, { min: 0, integer: false })).sort();
   if (sorted.length === 0) throw new InvalidOptionError('samples', samples, 'at least one delay');
   return { exceeds: (ms) => countAbove(sorted, ms) / sorted.length, breaks: sorted };
 }

@@ -1,4 +1,3 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkSync } from '../../base/core/callback-results.ts';
 import type { Heartbeats, HeartbeatsEvents } from '../detector/heartbeats/heartbeats.ts';
 
@@ -56,9 +55,6 @@ export interface HealthSource {
  * @throws InvalidOptionError if an argument is not a source, for example an array of sources
  */
 export function allOf(...sources: readonly HealthSource[]): HealthSource {
-  for (const source of sources as readonly (Partial<HealthSource> | null | undefined)[])
-    if (typeof source?.isHealthy !== 'function' || typeof source.subscribe !== 'function')
-      throw new InvalidOptionError('source', source, 'a HealthSource; pass several sources as separate arguments');
   const isHealthy = (node: string): boolean =>
     sources.every((source) => checkSync('isHealthy', source.isHealthy(node)));
   const subscribeAll = (subscribe: (source: HealthSource) => (() => void) | undefined): (() => void) => {
@@ -97,8 +93,6 @@ const HEALTH_EVENTS = ['trusted', 'suspected', 'restarted', 'stopped'] as const 
  * are gone. Remove a server from the balancer before you stop watching it.
  */
 export function heartbeatHealth(heartbeats: Heartbeats): HealthSource {
-  if (typeof (heartbeats as Partial<Heartbeats> | undefined)?.peer !== 'function')
-    throw new InvalidOptionError('heartbeats', heartbeats, 'a Heartbeats object');
   const isHealthy = (node: string): boolean => {
     const condition = heartbeats.peer(node)?.condition;
     return condition !== 'suspected' && condition !== 'stopped';

@@ -14,7 +14,7 @@ import { onAbort, waitAtMost, Lifetime } from '../../base/waiting/index.ts';
 import type { Balancer, Lease, PickView } from '../balancer/balancer.ts';
 import { ConsistentHashing } from '../balancer/consistent-hashing.ts';
 import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
-import { checkAllowEmpty, noServersReason, type ApplyList } from '../members/follow-source.ts';
+import { noServersReason, type ApplyList } from '../members/follow-source.ts';
 import type { HttpRequest } from '../balancer/keys/http-request.ts';
 import { createDefaultBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.ts';
 import { ByPriority } from '../balancer/layers/by-priority.ts';
@@ -180,7 +180,7 @@ export class ServerPool<Context = HttpRequest> {
     this.#source = new SourceFollower(name, clock, options);
     this.#userGates = options.balancer === undefined ? [] : gatesIn(options.balancer as Balancer<Context>);
     for (const gate of this.#userGates) gate.aliasesOf = (url) => aliasesOf(url, this.#names.get(url) ?? []);
-    const allowEmpty = checkAllowEmpty(options);
+    const { allowEmpty } = options;
     if (isMemberSource<Iterable<HttpServer>>(servers))
       this.firstList = this.#follow(servers, allowEmpty).then(() => (this.firstList = undefined));
     else this.setServers(servers);

@@ -44,8 +44,8 @@ export interface StickySettings<Context> {
 const TABLE_KEYS = 'idleMs maxSessions whenUnavailable';
 
 /** Validates that `sticky` names a header or a cookie. @throws InvalidOptionError unless exactly one of them is set */
-export function checkSticky(sticky: unknown): { header?: string; cookie?: string; learn: boolean } {
-  const { header, cookie, learn } = Object(sticky) as { header?: string; cookie?: string; learn?: boolean };
+export function checkSticky(sticky: object): { header?: string; cookie?: string; learn: boolean } {
+  const { header, cookie, learn } = sticky as { header?: string; cookie?: string; learn?: boolean };
   if ((header === undefined) === (cookie === undefined))
     throw new InvalidOptionError('sticky', sticky, "{ header: 'x-user' } or { cookie: 'session' }");
   return { ...(header === undefined ? { cookie: cookie! } : { header }), learn: learn ?? false };

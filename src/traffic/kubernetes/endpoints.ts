@@ -1,6 +1,6 @@
 /** Service discovery on Kubernetes: watches the EndpointSlices of a Service, and yields the addresses of its pods. */
 import type { Follower } from '../../base/waiting/feed.ts';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
 import { systemRandom } from '../../base/core/system.ts';
@@ -9,7 +9,7 @@ import type { EndpointSource } from '../members/member-source.ts';
 import type { Endpoint } from '../members/endpoint.ts';
 import { viewFor } from '../members/sources.ts';
 import { checkLabel } from './calls.ts';
-import { checkClient, type KubernetesClient } from './client.ts';
+import type { KubernetesClient } from './client.ts';
 import { ListWatch } from './list-watch.ts';
 import { EndpointSlices, type ResolvedService, type ServiceSelector } from './slices.ts';
 
@@ -88,7 +88,6 @@ export class KubernetesEndpoints implements EndpointSource {
 
   /** @internal */
   constructor(client: KubernetesClient, options: KubernetesEndpointsOptions) {
-    checkClient(client);
     checkOptionKeys('kubernetesEndpoints', options, OPTION_KEYS);
     const selector = (this.#selector = checkSelector(options, client));
     const query = { labelSelector: `kubernetes.io/service-name=${selector.service}` };
@@ -226,8 +225,6 @@ export function kubernetesEndpoints(
 
 function checkSelector(options: KubernetesEndpointsOptions, client: KubernetesClient): ServiceSelector {
   const { service, namespace = client.namespace, port, family, maxNodes = 16_384 } = options;
-  if (family !== undefined && !['IPv4', 'IPv6'].includes(family))
-    throw new InvalidOptionError('family', family, "'IPv4' or 'IPv6'");
   if (typeof port === 'number') checkNumber('port', port, { min: 1, max: 65_535 });
   else if (port !== undefined) checkLabel('port', port);
   return {

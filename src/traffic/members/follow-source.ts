@@ -1,6 +1,5 @@
 /** Reads a source of members: validates each list, and hands the good ones to the part that follows the source. */
 import { describeValue, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { checkBoolean } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { resolveOnError, type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import type { Follower } from '../../base/waiting/feed.ts';
@@ -25,11 +24,6 @@ export interface FollowRules<List> {
   readonly allowEmpty: boolean | undefined;
   readonly apply: ApplyList;
   readonly onError: Report;
-}
-
-/** @throws InvalidOptionError */
-export function checkAllowEmpty({ allowEmpty }: { readonly allowEmpty?: boolean }): boolean | undefined {
-  return allowEmpty === undefined ? undefined : checkBoolean('allowEmpty', allowEmpty);
 }
 
 /** Applies each list of a source, until the source ends. Every part that takes a source runs this loop. */

@@ -1,5 +1,5 @@
 import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../base/core/errors.ts';
 import type { TimeLimit } from './calls/time-limit.ts';
 import {
   CheckedOptions,
@@ -83,9 +83,6 @@ export class WrappedPolicy<Signal extends AbortSignal | undefined = AbortSignal 
    * @throws InvalidOptionError if an entry is not a policy
    */
   constructor(policies: readonly Policy[]) {
-    for (const [i, policy] of policies.entries())
-      if (typeof (policy as Partial<Policy> | undefined)?.run !== 'function')
-        throw new InvalidOptionError(`policy ${i + 1}`, policy, 'a policy, such as new CircuitBreaker()');
     this.parts = policies.flatMap((policy) => (isInstance(policy, WrappedPolicy) ? policy.parts : [policy]));
     checkOrder(this.parts.flatMap(({ kind }) => (kind === undefined ? [] : [kind])));
   }

@@ -150,7 +150,7 @@ export class RpcClient implements AsyncDisposable {
    * reuse them.
    */
   service<M extends Methods>(definition: ServiceDefinition<M>): ServiceClient<M> {
-    return serviceClient(definition, this.#createSettings((Object(definition) as ServiceDefinition).codec));
+    return serviceClient(definition, this.#createSettings(definition.codec));
   }
 
   /**

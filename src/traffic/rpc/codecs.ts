@@ -62,11 +62,8 @@ export function unsupportedTypeError(type: string, supported: Iterable<string>):
 /** Validates the option `codecs` of servers and clients. @throws InvalidOptionError */
 export function checkCodecs(codecs: Iterable<CallCodec> = []): readonly CallCodec[] {
   const all = checkLiveList('codecs', codecs, 'codecs');
-  for (const codec of all) {
-    const { type, of } = Object(codec) as Partial<CallCodec>;
-    if (typeof of !== 'function')
-      throw new InvalidOptionError('a codec in codecs', codec, 'a codec, such as jsonCodec()');
-    if (typeof type !== 'string' || !CONTENT_TYPE.test(type))
+  for (const { type } of all) {
+    if (!CONTENT_TYPE.test(type))
       throw new InvalidOptionError(
         'the type of a codec',
         type,

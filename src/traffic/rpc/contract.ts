@@ -5,9 +5,8 @@
 import type { UnlessBuffer } from '../../base/codec/plain-type.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { InvalidOptionError, type Outcome } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkRecord, checkBoolean } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkBoolean } from '../../base/core/options.ts';
 import {
-  checkSchema,
   describeIssues,
   type SchemaInput,
   type SchemaIssue,
@@ -115,8 +114,6 @@ export function streamsOutput(kind: StreamKind): boolean {
   return kind === 'server' || kind === 'both';
 }
 
-const STREAMS: readonly StreamKind[] = ['none', 'client', 'server', 'both'];
-
 /** Marks a schema that checks nothing. Unlike its identity, the mark is the same in every copy of the package. */
 const UNCHECKED = /* @__PURE__ */ Symbol.for('quorate.unchecked-schema');
 
@@ -184,10 +181,9 @@ export function method(options: MethodOptions<AnySchema, AnySchema, StreamKind> 
   const { input, output, idempotent = false, timeoutMs } = options;
   checkOptionKeys('method', options, 'input output idempotent timeoutMs stream');
   const stream = options.stream ?? 'none';
-  if (!STREAMS.includes(stream)) throw new InvalidOptionError('stream', stream, `one of ${STREAMS.join(', ')}`);
   return Object.freeze({
-    input: input === undefined ? NO_INPUT : checkSchema('input', input),
-    output: output === undefined ? NO_OUTPUT : checkSchema('output', output),
+    input: input ?? NO_INPUT,
+    output: output ?? NO_OUTPUT,
     idempotent: checkBoolean('idempotent', idempotent), // a truthy string would repeat calls that had an effect
     timeoutMs: timeoutMs === undefined ? undefined : checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false }),
     stream,
@@ -211,13 +207,11 @@ export function defineService<M extends Methods>(name: string, methods: M): Serv
     const allowed = '1 to 64 letters, digits, dots, dashes and underscores, and begin with a letter';
     throw new InvalidOptionError('name', name, allowed);
   }
-  const entries: readonly [string, unknown][] = checkRecord('methods', methods, 'an object such as { get: method() }');
-  for (const [key, definition] of entries) {
+  for (const key of Object.keys(methods)) {
     if (!METHOD_NAME.test(key) || isReserved(key)) {
       const allowed = '1 to 64 letters, digits and underscores, begin with a letter, and not be then or constructor';
       throw new InvalidOptionError('a name in methods', key, allowed);
     }
-    checkSchema(`methods.${key}.input`, (Object(definition) as Method).input);
   }
   return Object.freeze({ name, methods });
 }

@@ -3,7 +3,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { sharedSymbol } from '../../base/core/copies.ts';
 import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { checkList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { resolveOnError, type LogOptions, type Report, Reporter, type Warner } from '../../base/core/report.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
 import { systemClock } from '../../base/core/system.ts';
@@ -164,13 +164,13 @@ export class RpcServer implements AsyncDisposable {
   /** @throws InvalidOptionError */
   constructor(options: RpcServerOptions) {
     checkOptionKeys('rpcServer', options, 'services middleware codecs onError log clock');
-    const services = checkList('services', options.services, 'results of implement()');
+    const services = [...options.services];
     this.clock = options.clock ?? systemClock;
     const logFieldsOf = ({ service, method }: CallContext): Record<string, string> => ({ service, method });
     const reporter = (this.warner = new Reporter<[CallContext]>(options));
     this.#report = reporter.failures('a call failed on the server', logFieldsOf);
     this.#reportsAsWarning = !resolveOnError(options) && options.log === undefined;
-    this.middleware = checkList('middleware', options.middleware ?? [], 'functions');
+    this.middleware = [...(options.middleware ?? [])];
     this.routes = buildRoutes(services, this.middleware, checkCodecs(options.codecs));
     this.#callsWithSignals = new OpenCalls(this.clock);
     const { memory, warner } = this;

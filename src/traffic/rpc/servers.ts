@@ -11,7 +11,7 @@ import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoi
 import { ByPriority } from '../balancer/layers/by-priority.ts';
 import { rankingLayerOf } from '../balancer/layers/layer.ts';
 import { DOWN, setReasons } from '../balancer/reasons.ts';
-import { checkAllowEmpty, noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.ts';
+import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.ts';
 import { isMemberSource, type Members, type MemberSource } from '../members/member-source.ts';
 import { SourceFollower } from '../members/source-follower.ts';
 import type { AnyBalancer } from './attempts.ts';
@@ -93,7 +93,7 @@ export class RpcServerList {
       throw new InvalidOptionError('servers', servers, "a list of node ids, such as ['a'], or a source of servers");
     }
     this.#source = new SourceFollower('the RPC client', clock, options);
-    const allowEmpty = checkAllowEmpty(options);
+    const { allowEmpty } = options;
     if (isMemberSource(servers)) {
       this.#follow(servers, allowEmpty);
       return;

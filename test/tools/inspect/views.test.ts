@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { inspect } from 'quorate/inspect';
 import { FinalError, saga } from 'quorate/transaction';
+import { INTERNALS } from '../../../src/base/core/copies.ts';
 import { partsOf } from '../../../src/services/app/create-app.ts';
-import { operatorStores } from '../../../src/services/transaction/coordinator/operator.ts';
 import { QueuesFixture } from '../queues.ts';
 import { ask } from './ask.ts';
 import { openIncident } from './incident.ts';
@@ -124,7 +124,7 @@ describe('saga views', () => {
     for (const [index, name] of ['item', 'item', 'pay'].entries())
       await app.sagas.send('c', name, index, { id: `${index}` });
     await runSeconds(5);
-    const store = operatorStores.get(app.sagas.operator)!;
+    const store = app.sagas.operator[INTERNALS]!.store;
     const stored = (await store.get('c'))!;
     store.get = async () => ({ ...stored, steps: [...stored.steps].reverse() });
     const { timeline } = await view('sagas/transaction?id=c');

@@ -3,7 +3,7 @@
  * the location (`place`) of such a setting is the name of its variable.
  */
 import { InvalidOptionError } from '../../core/errors.ts';
-import { checkOptionKeys, checkRecord } from '../../core/options.ts';
+import { checkOptionKeys } from '../../core/options.ts';
 import { splitName, type ConfigProblem } from '../config-error.ts';
 import type { ConfigSource, ConfigValues } from '../source.ts';
 import { isGroup, pathKey, type Path } from '../tree.ts';
@@ -33,13 +33,7 @@ interface SettingVariables {
 /** Validates the options `prefix` and `names`. @throws InvalidOptionError */
 export function checkVariables(options: VariablesOptions): VariablesOptions {
   const { prefix, names = {} } = options;
-  if (prefix !== undefined && typeof prefix !== 'string')
-    throw new InvalidOptionError('prefix', prefix, "a string such as 'SHOP_'");
-  for (const [variable, setting] of checkRecord(
-    'names',
-    names,
-    "an object from variable to setting, such as { PORT: 'port' }",
-  ))
+  for (const [variable, setting] of Object.entries(names))
     if (typeof setting !== 'string' || setting === '')
       throw new InvalidOptionError(`names.${variable}`, setting, "the name of a setting, such as 'database.url'");
   return { ...(prefix !== undefined && { prefix }), names };

@@ -12,7 +12,7 @@ import { FlowNetwork } from './flow.ts';
 import { movesBetween, orderedMovesBetween, type Move } from './move.ts';
 import { withEvenPrimaries } from './primaries.ts';
 import { MAX_REPLICAS } from './shard-map-json.ts';
-import { checkMap, type ShardMap } from './shard-map.ts';
+import { type ShardMap, checkMap } from './shard-map.ts';
 
 /** The maximum number of shard-node pairs to consider. Each takes about 70 bytes during planning. */
 const MAX_PAIRS = 2 ** 22;

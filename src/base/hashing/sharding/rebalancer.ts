@@ -1,9 +1,9 @@
 import { sum } from '../../core/arithmetic.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
-import { checkList, checkNumber } from '../../core/options.ts';
+import { checkNumber } from '../../core/options.ts';
 import { reorder, type Move } from './move.ts';
 import { MAX_REPLICAS } from './shard-map-json.ts';
-import { checkMap, type ShardMap } from './shard-map.ts';
+import { type ShardMap, checkMap } from './shard-map.ts';
 
 /** Options of {@link Rebalancer}. */
 export interface RebalancerOptions {
@@ -90,7 +90,7 @@ export class Rebalancer {
     checkNumber('maxConcurrentMoves', maxConcurrentMoves, { min: 1 });
     checkNumber('maxAttempts', maxAttempts, { min: 1 });
     this.#limits = { maxConcurrentMoves, maxMovesPerNode, maxAttempts };
-    this.#target = checkMap('map', map).move(checkList('moves', moves, 'moves'));
+    this.#target = checkMap('map', map).move(moves);
     checkIndependent(moves);
     const reorderings = moves.filter((move) => move.nodeOrder !== undefined && firstStep(move) === null);
     this.#map = reorderings.length === 0 ? map : map.move(reorderings);

@@ -4,7 +4,7 @@
  * quorum.
  */
 import type { NodeId } from '../../core/node-id.ts';
-import { checkNumber, checkRecord } from '../../core/options.ts';
+import { checkNumber } from '../../core/options.ts';
 import { isPair, type ReadWriteSystem } from '../pairs.ts';
 import { joint } from '../systems.ts';
 import { isSystem, type QuorumSystem } from '../system.ts';
@@ -59,8 +59,6 @@ export function failureProbability(
   probability: number | Readonly<Record<NodeId, number>>,
 ): number {
   if (isPair(system)) return failureProbability(joint(system.read, system.write), probability);
-  if (typeof probability !== 'number')
-    checkRecord('probability', probability, 'a number, or an object with one for each member');
   const range = { min: 0, max: 1, integer: false };
   const probabilities = new Map<NodeId, number>();
   for (const member of system.members) {

@@ -7,7 +7,7 @@ import type { NodeId } from '../../core/node-id.ts';
 import { checkNumber } from '../../core/options.ts';
 import { minimize } from '../intersection.ts';
 import { hasReached } from '../reached.ts';
-import { checkSystem, isSystem, type Part, type QuorumSystem } from '../system.ts';
+import { isSystem, type Part, type QuorumSystem } from '../system.ts';
 import { failuresToLoseQuorum, hasDisjointParts } from './failures.ts';
 import { compareSets, DEFAULT_LIMIT, membersAt, tooManyQuorums, StepBudget, type Positions } from './sets.ts';
 
@@ -34,7 +34,6 @@ export interface MinimalQuorumsOptions {
  * @throws InvalidOptionError; QuorateError with code `quorums-too-many` if there are more quorums than `limit`
  */
 export function minimalQuorums(system: QuorumSystem, options: MinimalQuorumsOptions = {}): NodeId[][] {
-  checkSystem('system', system);
   const { members } = system;
   const range = { min: 0, max: Math.max(1, members.length) };
   const failures = checkNumber('resilience', options.resilience ?? 0, range);

@@ -2,9 +2,8 @@
  * Finds the optimal strategy for a quorum system by linear programming. A strategy gives the probability with which
  * each quorum is picked for a request.
  */
-import { InvalidOptionError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
-import { checkNumber, checkRecord } from '../../core/options.ts';
+import { checkNumber } from '../../core/options.ts';
 import { isPair, type ReadWriteSystem } from '../pairs.ts';
 import type { QuorumSystem } from '../system.ts';
 import { minimizeCost, type Column, type Row } from './linear-program.ts';
@@ -97,8 +96,6 @@ const MEASURES: readonly Measure[] = ['load', 'network', 'latencyMs'];
 
 function checkProblem(options: OptimalStrategyOptions): Problem {
   const { system, optimize = 'load', limits = {}, members = {}, readFraction = isPair(system) ? NaN : 0.5 } = options;
-  checkRecord('members', members, 'an object with the capacity and latency of each member');
-  if (!MEASURES.includes(optimize)) throw new InvalidOptionError('optimize', optimize, `one of ${MEASURES.join(', ')}`);
   for (const measure of MEASURES) {
     if (limits[measure] !== undefined) checkNumber(`limits.${measure}`, limits[measure], { min: 0, integer: false });
   }

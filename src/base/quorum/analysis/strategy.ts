@@ -5,7 +5,7 @@
 import { copyData } from '../../core/copy-data.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
-import { checkNumber, checkRecord } from '../../core/options.ts';
+import { checkNumber } from '../../core/options.ts';
 import { isQuorum } from '../decide.ts';
 import { isPair, type ReadWriteSystem } from '../pairs.ts';
 import type { QuorumSystem } from '../system.ts';
@@ -90,7 +90,6 @@ export class Strategy {
     const { system, reads, writes, members = {} } = options;
     this.#isPair = isPair(system);
     this.system = isPair(system) ? system : { read: system, write: system };
-    checkRecord('members', members, 'an object with the capacity and latency of each member');
     if (writes === undefined && this.#isPair)
       throw new InvalidOptionError('writes', writes, 'given when the system is a read/write pair');
     this.reads = normalizeWeights('reads', this.system.read, reads);

@@ -16,11 +16,6 @@ import { History } from './history.ts';
 import { changeTransaction, isSuspended, requestRetry } from './requests.ts';
 import type { StoredResult } from './results.ts';
 
-// SHIM: use `operator[INTERNALS]?.store`.
-export const operatorStores = {
-  get: (operator: TransactionOperator): TransactionStore | undefined => operator[INTERNALS]?.store,
-};
-
 /** Whether the records belong to a saga. Other features share the store, and `History` cannot parse their records. */
 function isSaga(steps: readonly StepRecord[]): boolean {
   return steps.some(({ name }) => name.startsWith(BEGIN));

@@ -1,8 +1,9 @@
 /** Status page support for saga coordinators and two-phase commit nodes. */
 import type { Clock } from '../../../base/core/clock.ts';
+import { INTERNALS } from '../../../base/core/copies.ts';
 import type { CommitNode } from '../../../services/transaction/commit/node.ts';
 import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.ts';
-import { listStuckFirst, operatorStores } from '../../../services/transaction/coordinator/operator.ts';
+import { listStuckFirst } from '../../../services/transaction/coordinator/operator.ts';
 import type { TransactionCount } from '../../../services/transaction/store/store.ts';
 import type { Part, PartArgument } from '../part.ts';
 import { toTransactionRow, transactionViews, type TransactionRow } from '../views/transactions.ts';
@@ -34,7 +35,7 @@ export const transactionsKind: Kind = {
     const { operator } = part as Partial<Coordinator>;
     if (!hasMethods<Coordinator['operator']>(operator, 'retry', 'abort', 'settle')) return null;
     const reader = createReader(operator, clock);
-    const store = operatorStores.get(operator);
+    const store = operator[INTERNALS]?.store;
     const refreshAfter = async (change: Promise<void>): Promise<void> => {
       await change;
       reader.endCooldown();

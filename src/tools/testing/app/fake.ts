@@ -34,7 +34,6 @@ interface FakeMethod {
  */
 export function fake<Service extends object>(name: string, service: Service): Service {
   if (typeof name !== 'string' || name === '') throw new InvalidOptionError('name', name, 'a string such as "bank"');
-  if (Object(service) !== service) throw new InvalidOptionError('service', service, 'an object or a function');
   return wrap(name, service, undefined);
 }
 

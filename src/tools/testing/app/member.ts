@@ -17,7 +17,6 @@ import type { RunningApp, AppEngine, AppSettings } from '../../../services/app/a
 import { openAppReplica } from '../../../services/app/embedded/member.ts';
 import { SlowJournal } from '../state/disk.ts';
 import type { Member } from '../state/members.ts';
-import { checkDefinition } from '../state/options.ts';
 import { createSimulatedApp, createAppSettings } from './apps.ts';
 import { tearingFiles, type TearingFiles } from './files.ts';
 import type { Origin } from './origin.ts';
@@ -105,7 +104,6 @@ export class SimulatedMember implements Member {
    * Opens the app from the data on the disk. The program starts in the background, since it may need the other members.
    */
   async start(definition: AnyState, started = Promise.withResolvers<unknown>()): Promise<void> {
-    checkDefinition(definition);
     if (!this.isDown) throw new InvalidOptionError('id', this.id, 'a member that is down; crash or stop it first');
     const simProcess = new SimulatedProcess(this.id, this.#world, this.#random, () => this.clockOffsetMs);
     const journal = new SlowJournal(this.#store, this.#world.timeline.protocolClock, () => this.#beginWrite());

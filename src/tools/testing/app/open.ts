@@ -6,7 +6,7 @@ import { onAbort, Lifetime } from '../../../base/waiting/index.ts';
 import { defineState, type AnyState } from '../../../replication/state/define.ts';
 import { Members } from '../state/members.ts';
 import { faultControls } from '../state/open-cluster.ts';
-import { checkDefinition, checkSettings } from '../state/options.ts';
+import { checkSettings } from '../state/options.ts';
 import { openTestClient, SHARED_KEYS } from './apps.ts';
 import { prepareDatabase, type DatabaseFixture } from './database/fixture.ts';
 import type { DatabaseTestApp, DatabaseTestAppOptions, DatabaseTestHost } from './database/types.ts';
@@ -84,7 +84,7 @@ export async function openTestApp(rawOptions: object = {}, main?: unknown): Prom
   const options: TestAppOptions & { readonly database?: object } = rawOptions;
   checkOptionKeys('openTestApp', options, KEYS);
   const settings = checkSettings('openTestApp', pickOptions(options, 'members seed wallMs electionTimeoutMs'));
-  const state = checkDefinition<AnyState>(options.state ?? defineState({}, {}));
+  const state = options.state ?? defineState({}, {});
   const program = (main ?? (() => {})) as Main<App, TestHost, unknown>;
   const explorationRun = exploration.getStore();
   const timedOut = explorationRun?.timedOut ?? (options.database === undefined ? undefined : timeoutSignal());

@@ -38,13 +38,10 @@ export function exploreMachines<Message, Command, Output, Write, State, History 
 function checkModel<Message, Command, Output, Write, State, History>(
   model: MachineModel<Message, Command, Output, Write, State, History>,
 ): void {
-  const { nodes, network, storage = 'atOnce', draws = [0.5] } = model;
+  const { nodes, network, draws = [0.5] } = model;
   for (const id of nodes) checkNodeId('nodes', id);
   if (nodes.length === 0 || new Set(nodes).size < nodes.length) {
     throw new InvalidOptionError('nodes', nodes, 'at least one node id, each different');
-  }
-  if (storage !== 'atOnce' && storage !== 'later') {
-    throw new InvalidOptionError('storage', storage, "'atOnce' or 'later'");
   }
   if (model.symmetry !== undefined) checkGroups(model.symmetry.groups, nodes);
   checkNumber('crashes', model.crashes ?? 0, { min: 0, max: MAX_COUNTS.crashes });

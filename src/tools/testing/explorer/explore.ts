@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkList, checkNumber } from '../../../base/core/options.ts';
+import { checkBoolean, checkNumber } from '../../../base/core/options.ts';
 import { checkSynchronous } from '../simulation/settings.ts';
 import { breadthFirst, type SearchStats, type StateVisitor } from './breadth-first.ts';
 import { Budget } from './budget.ts';
@@ -36,8 +36,7 @@ export function explore<State, Action>(
 
 function checkModel<State, Action>(model: Model<State, Action>): void {
   const { initial, next, symmetry } = model;
-  if (checkList('initial', initial as State[], 'states').length === 0)
-    throw new InvalidOptionError('initial', [], 'at least one state');
+  if (initial.length === 0) throw new InvalidOptionError('initial', [], 'at least one state');
   checkSynchronous('next', next);
   if (symmetry === undefined) return;
   const { size, permute } = symmetry;
@@ -60,9 +59,6 @@ export function search<State>(
   budget: Budget,
 ): ExploreResult<State> {
   const { order = 'breadth-first' } = options;
-  if (order !== 'breadth-first' && order !== 'depth-first') {
-    throw new InvalidOptionError('order', order, "'breadth-first' or 'depth-first'");
-  }
   const checker = new PropertyChecker(space, properties.map(withResultCheck), budget);
   const run: (space: StateSpace<State>, visit: StateVisitor, budget: Budget) => SearchStats =
     order === 'breadth-first' ? breadthFirst : depthFirst;

@@ -1,4 +1,3 @@
-import { checkList, checkRecord } from '../../../base/core/options.ts';
 import type { Predicates } from '../cluster-model.ts';
 import type { Symmetry } from './symmetry.ts';
 
@@ -104,11 +103,11 @@ export function eventually<State = any>(name: string, holds: (state: State) => b
 /** All properties of a model in one list. */
 export function propertiesOf<State>(model: Properties<State>): readonly Property<State>[] {
   const named = (['always', 'sometimes', 'eventually'] as const).flatMap((kind) =>
-    checkRecord(kind, model[kind] ?? {}, 'an object of named functions').map(([name, holds]) => ({
+    Object.entries(model[kind] ?? {}).map(([name, holds]) => ({
       kind,
       name,
       holds,
     })),
   );
-  return [...checkList('properties', model.properties ?? [], 'properties'), ...named];
+  return [...(model.properties ?? []), ...named];
 }

@@ -4,7 +4,7 @@
  * `undecided` if its slice ended without a result.
  */
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { explain } from './explain.ts';
 import type { History, HistoryOperation } from './history.ts';
 import type { SequentialModel } from './model.ts';
@@ -93,9 +93,6 @@ export function checkLinearizability<State, Input, Output>(
   model: SequentialModel<State, Input, Output>,
   options: LinearizabilityOptions = {},
 ): LinearizabilityResult {
-  checkList('history', history, 'operations');
-  if (typeof (model as Partial<typeof model> | undefined)?.step !== 'function')
-    throw new InvalidOptionError('model', model, 'a model, such as registerModel()');
   const { maxSteps = 500_000 + 10 * history.length, maxMemoryBytes = 256 * MIB } = options;
   checkOptionKeys('checkLinearizability', options, 'maxSteps maxMemoryBytes');
   checkNumber('maxSteps', maxSteps, { min: 1 });

@@ -2,7 +2,7 @@
  * Renders the result of a linearizability check as an HTML page. The "culprit" is the operation that could not be
  * linearized.
  */
-import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { LinearizabilityResult } from './check.ts';
 import type { History } from './history.ts';
 import { describeOperation, escapeXml, truncate, type Describe } from './labels.ts';
@@ -46,7 +46,6 @@ export function renderTimeline<Input, Output>(
   result: LinearizabilityResult,
   options: TimelineOptions<Input, Output> = {},
 ): string {
-  checkList('history', history, 'operations');
   checkOptionKeys('renderTimeline', options, 'title describe maxOperations');
   const maxOperations = checkNumber('maxOperations', options.maxOperations ?? 40, { min: 1 });
   const describe = options.describe ?? describeOperation;

@@ -15,7 +15,6 @@ import type { CollectionMachine } from '../../../replication/state/machine.ts';
 import { openReplicaOn, type NodeParts, type Replica, type ReplicaNode } from '../../../replication/state/replica.ts';
 import { SlowJournal } from './disk.ts';
 import type { Member } from './members.ts';
-import { checkDefinition } from './options.ts';
 import type { World } from './world.ts';
 
 /** One incarnation of a member, from start to crash or stop. */
@@ -64,7 +63,6 @@ export class MemberProcess implements Member {
 
   /** Opens a replica from the data on the disk. @throws InvalidOptionError if the member is not down */
   async start(definition: AnyState): Promise<void> {
-    checkDefinition(definition);
     if (!this.isDown) throw new InvalidOptionError('id', this.id, 'a member that is down; crash or stop it first');
     const { timeline, network, settings } = this.#world;
     const { options } = settings;

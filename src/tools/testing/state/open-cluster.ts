@@ -8,7 +8,7 @@ import { memberHandle, openTestClient, type TestClient } from './handles.ts';
 import { MemberProcess } from './member-process.ts';
 import { Members } from './members.ts';
 import { checkDisturbances } from './network.ts';
-import { checkDefinition, checkSettings, type TestClusterOptions } from './options.ts';
+import { checkSettings, type TestClusterOptions } from './options.ts';
 import type { TestCluster } from './test-cluster.ts';
 import { createTestTime } from './test-time.ts';
 import { World } from './world.ts';
@@ -31,7 +31,6 @@ export async function openTestCluster<State extends AnyState>(
 ): Promise<TestCluster<State>> {
   const world = new World(checkSettings('openTestCluster', options));
   const { driver, network } = world;
-  checkDefinition(definition);
   const members = new Members(world, (id) => new MemberProcess(id, definition, world));
   const faults = new RandomFaults(world, members);
   await driver.call(members.open());
@@ -39,7 +38,6 @@ export async function openTestCluster<State extends AnyState>(
   const clients: Pick<TestClient, 'close'>[] = [];
   const client = <Own extends AnyState>(clientDefinition = definition as AnyState as Own): TestClient<Own> => {
     members.checkOpen();
-    checkDefinition(clientDefinition);
     const opened = openTestClient(world, network.newClientId(), clientDefinition);
     clients.push(opened);
     return opened;

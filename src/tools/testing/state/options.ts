@@ -4,7 +4,6 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { ELECTION_TIMEOUT_MS } from '../../../replication/log/log-options.ts';
 import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
 import { RaftNode } from '../../../replication/raft/node.ts';
-import type { AnyState } from '../../../replication/state/define.ts';
 import type { NodeParts, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.ts';
 
 /**
@@ -76,17 +75,11 @@ export function checkSettings(functionName: string, options: TestClusterOptions)
 
 function checkIds(members: number | readonly NodeId[]): readonly NodeId[] {
   if (typeof members === 'number') return [...LETTERS.slice(0, checkNumber('members', members, { min: 1, max: 26 }))];
-  if (!Array.isArray(members) || members.length === 0) {
+  if (members.length === 0) {
     throw new InvalidOptionError('members', members, "a number, or a list of ids such as ['a', 'b', 'c']");
   }
   const ids = members.map((id: NodeId) => checkNodeId('an id in members', id));
   const duplicate = ids.find((id, at) => ids.indexOf(id) < at);
   if (duplicate !== undefined) throw new InvalidOptionError('an id in members', duplicate, 'in the list only once');
   return ids;
-}
-
-/** Checks that a value is a state definition, and returns it. @throws InvalidOptionError */
-export function checkDefinition<State extends AnyState>(definition: State): State {
-  if (typeof (Object(definition) as Partial<AnyState>).commands === 'object') return definition;
-  throw new InvalidOptionError('definition', definition, 'the result of defineState');
 }

@@ -3,7 +3,7 @@ import type { AnyState } from '../../../replication/state/define.ts';
 import { memberHandle, type TestMember } from './handles.ts';
 import { MemberProcess } from './member-process.ts';
 import { Members } from './members.ts';
-import { checkDefinition, checkSettings, type TestStateOptions } from './options.ts';
+import { checkSettings, type TestStateOptions } from './options.ts';
 import { createTestTime, type TestTime } from './test-time.ts';
 import { World } from './world.ts';
 
@@ -36,7 +36,6 @@ export async function openTestState<State extends AnyState>(
 ): Promise<TestState<State>> {
   const world = new World(checkSettings('openTestState', { ...options, members: 1 }));
   const { driver } = world;
-  checkDefinition(definition);
   const members = new Members(world, (id) => new MemberProcess(id, definition, world));
   const member = members.all[0]!;
   await driver.call(members.open());
@@ -45,7 +44,6 @@ export async function openTestState<State extends AnyState>(
   const close = (): Promise<void> => lifetime.close(() => driver.call(members.close()).finally(() => driver.close()));
   const restart = async <Next extends AnyState>(next = member.definition as Next): Promise<TestState<Next>> => {
     members.checkOpen();
-    checkDefinition(next);
     if (member.isRunning) await driver.call(member.crash());
     await driver.call(members.restart(member, next));
     return handle();

@@ -3,7 +3,6 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { resolveOnError, type LogOptions } from '../../../base/core/report.ts';
 import type { Endpoint } from '../../members/endpoint.ts';
 import {
-  checkAllowEmpty,
   EndpointsRefusedError,
   followSource,
   MAX_NODES,
@@ -12,7 +11,6 @@ import {
 } from '../../members/follow-source.ts';
 import { isMemberSource, type Members } from '../../members/member-source.ts';
 import type { Balancer } from '../balancer.ts';
-import { checkBalancer } from '../checks.ts';
 import { rankingLayerOf, walkLayers } from '../layers/layer.ts';
 import { replaceValidNodes } from '../replace-nodes.ts';
 
@@ -78,7 +76,6 @@ export async function followEndpoints(
   options: FollowEndpointsOptions = {},
 ): Promise<void> {
   checkOptionKeys('followEndpoints', options, 'signal onEndpoints onError log allowEmpty maxNodes');
-  checkBalancer('balancer', balancer);
   const { signal, onEndpoints } = options;
   const onError = resolveOnError(options) ?? sourceReporter(options, source);
   const maxNodes = checkNumber('maxNodes', options.maxNodes ?? MAX_NODES, { min: 1 });
@@ -88,7 +85,7 @@ export async function followEndpoints(
     onEndpoints?.(endpoints);
     update(endpoints, skipped);
   };
-  const rules = { signal, maxNodes, apply, onError, allowEmpty: checkAllowEmpty(options) };
+  const rules = { signal, maxNodes, apply, onError, allowEmpty: options.allowEmpty };
   await followSource(isMemberSource(source) ? source : once(namesOf('source', source)), rules);
 }
 

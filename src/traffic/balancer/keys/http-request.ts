@@ -191,7 +191,6 @@ function endOfSegments(text: string, depth: number): number {
  * @throws InvalidOptionError when the name is not a string; the function that it returns never throws
  */
 export function urlParameter(name: string): (request: Pick<HttpRequest, 'url'>) => string | undefined {
-  if (typeof name !== 'string') throw new InvalidOptionError('parameter', name, 'a name');
   return ({ url = '' }) => {
     const [target = ''] = url.split('#', 1);
     const question = target.indexOf('?');

@@ -24,7 +24,6 @@ import { ReturnedFailure } from '../../resilience/http-answers.ts';
 import { RetryBudget } from '../../resilience/retry-budget.ts';
 import { isCallersMistake, isNotYet, isOutOfTime, isOwnFault } from '../../resilience/verdict.ts';
 import type { Balancer, Lease, RequestResult, PickView } from '../balancer.ts';
-import { checkBalancer } from '../checks.ts';
 import { pickWithView } from '../pick-view.ts';
 import { connectionFailureOf } from './connection-failure.ts';
 import { hasUntried, mayReachAnother } from './outage.ts';
@@ -100,7 +99,6 @@ export function beginAttempts<Context>(
 ): AttemptTracker<Context> {
   const clock = options.clock ?? systemClock;
   const maxAttempts = checkNumber('maxAttempts', options.maxAttempts ?? defaultAttempts, { min: 1 });
-  checkBalancer('balancer', balancer, 'pick');
   const budget = options.budget ?? (historyOf(balancer).budget ??= createDefaultBudget(clock));
   const signal = checkSignal(options.signal);
   const { isFailure } = options;

@@ -1,6 +1,5 @@
 import { checkList } from '../../../base/core/options.ts';
 import type { Balancer, Lease } from '../balancer.ts';
-import { checkBalancer } from '../checks.ts';
 import { pickWithView } from '../pick-view.ts';
 
 /**
@@ -16,7 +15,6 @@ export function pickExcept<Context>(
   ...args: [Iterable<string>] | [Context, Iterable<string>]
 ): Lease {
   const [context, except] = (args.length === 1 ? [undefined, args[0]] : args) as [Context, Iterable<string>];
-  checkBalancer('balancer', balancer, 'pick');
   const excluded = new Set(checkList('except', except, 'names'));
   return pickWithView(balancer, context, excluded.size === 0 ? undefined : { excluded });
 }

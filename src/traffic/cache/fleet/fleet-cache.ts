@@ -162,8 +162,6 @@ export class FleetCache<Value> implements AsyncDisposable {
         undefined,
         'set, since it limits how long a member that missed a delete serves the old value',
       );
-    if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
-      throw new InvalidOptionError('transport', transport, 'a transport');
     const timeoutMs = checkNumber('ownerTimeoutMs', options.ownerTimeoutMs ?? 2000, { min: 1, integer: false });
     const clock = options.clock ?? systemClock;
     this.#id = transport.id;

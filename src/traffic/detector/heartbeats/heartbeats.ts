@@ -3,7 +3,7 @@
  * events, a `run` is one incarnation of a peer's process, from start to exit.
  */
 import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
+import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
 import type { Log } from '../../../base/core/log.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
@@ -150,8 +150,6 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
     super();
     const { transport, channelName = 'heartbeats' } = options;
     checkOptionKeys('Heartbeats', options, OPTION_KEYS);
-    if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
-      throw new InvalidOptionError('transport', transport, 'a transport');
     this.#clock = options.clock ?? systemClock;
     this.#log = resolveLogOption(options);
     const reporter = new Reporter(options);

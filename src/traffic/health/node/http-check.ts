@@ -2,7 +2,7 @@ import { request as requestHttp, validateHeaderName, validateHeaderValue, type I
 import { request as requestHttps, type RequestOptions } from 'node:https';
 import type { HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys, checkRecord, checkTlsKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkTlsKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { decoder } from '../../../base/core/utf8.ts';
 import { isBackgroundSignal } from '../../../base/waiting/index.ts';
@@ -81,7 +81,7 @@ function checkRequest(method: string, path: string, headers: Readonly<Record<str
     throw new InvalidOptionError('method', method, 'a method in capitals, such as GET, and not CONNECT');
   if (!/^\/[\x21-\x7e]*$/.test(path))
     throw new InvalidOptionError('path', path, 'a path that begins with / and has no spaces');
-  for (const [name, value] of checkRecord('headers', headers, 'an object of names and values')) {
+  for (const [name, value] of Object.entries(headers)) {
     try {
       validateHeaderName(name);
       validateHeaderValue(name, value);
@@ -138,7 +138,7 @@ function createResponseValidator(
 }
 
 function checkStatuses(statuses: NonNullable<HttpExpectation['expectedStatus']>): (readonly [number, number])[] {
-  const list = checkList('expectedStatus', statuses, 'statuses and ranges');
+  const list = [...statuses];
   const ranges = list.map((status) => (Array.isArray(status) ? status : [status, status]) as readonly [number, number]);
   const isValid = ranges.every(([from, to]) => isStatus(from) && isStatus(to) && from <= to);
   if (!isValid || ranges.length === 0)

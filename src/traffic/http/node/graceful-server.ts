@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
+import { ClosedError, TimeoutError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
@@ -94,13 +94,6 @@ export class GracefulServer implements AsyncDisposable {
 
   /** @throws InvalidOptionError */
   constructor(server: Server, options: GracefulServerOptions = {}) {
-    if (typeof (server as Partial<Server> | undefined)?.closeAllConnections !== 'function') {
-      throw new InvalidOptionError(
-        'server',
-        server,
-        'a server of node:http or node:https, such as app.listen() returns',
-      );
-    }
     const keys = 'delayMs timeoutMs stopOnSignals clock onError log';
     checkOptionKeys('GracefulServer', options, keys);
     this.#server = server;

@@ -1,7 +1,7 @@
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys, checkRecord } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
 
@@ -69,10 +69,10 @@ export class Degradation implements Policy {
   /** @throws InvalidOptionError */
   constructor(options: DegradationOptions) {
     checkOptionKeys('Degradation', options, 'levels features calmMs onLevelChange clock');
-    this.#levels = checkList('levels', options.levels, 'numbers').map((load, i, all) =>
+    this.#levels = options.levels.map((load, i, all) =>
       checkNumber(`levels[${i}]`, load, { min: i === 0 ? 0 : all[i - 1]!, integer: false }),
     );
-    const features = checkRecord('features', options.features, 'an object with a feature for each name');
+    const features = Object.entries(options.features);
     for (const [name, feature] of features) {
       const { offFrom } = checkOptionKeys(`the feature ${name}`, feature, 'offFrom fallback');
       checkNumber(`offFrom of ${name}`, offFrom, { min: 1, max: Math.max(1, this.#levels.length) });

@@ -69,13 +69,10 @@ export class Failover {
   /** @throws InvalidOptionError */
   constructor(options: FailoverOptions) {
     checkOptionKeys('Failover', options, 'idempotent wasNotDone targets mode failback breaker onSwitch');
-    const { mode = 'standby', failback = 'automatic' } = options;
+    const { mode = 'standby' } = options;
     this.#targets = [...new Set(checkList('targets', options.targets, 'names'))];
     if (this.#targets.length === 0)
       throw new InvalidOptionError('targets', options.targets, 'a list of at least one name');
-    if (mode !== 'standby' && mode !== 'active') throw new InvalidOptionError('mode', mode, "'standby' or 'active'");
-    if (failback !== 'automatic' && failback !== 'manual')
-      throw new InvalidOptionError('failback', failback, "'automatic' or 'manual'");
     this.#isStandby = mode === 'standby';
     this.#options = options;
     this.#breakers = this.#targets.map(() => new CircuitBreaker(options.breaker, judgeTarget));

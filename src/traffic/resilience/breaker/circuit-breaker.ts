@@ -308,8 +308,6 @@ export class CircuitBreaker implements Policy {
    * restores normal operation, starting in the closed state.
    */
   force(state: 'open' | 'closed' | null): void {
-    if (state !== 'open' && state !== 'closed' && state !== null)
-      throw new InvalidOptionError('state', state, "'open', 'closed' or null");
     this.#forced = state !== null;
     this.#openCount = 0;
     this.#openUntil = Infinity;

@@ -2,7 +2,6 @@ import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { checkAtLeast, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { ignoreRejection } from '../../../base/core/callback-results.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { afterEffects } from '../../../base/core/outcome.ts';
 import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.ts';
@@ -103,8 +102,6 @@ export class Retry implements Policy {
     if (maxAttempts !== Infinity) checkNumber('maxAttempts', maxAttempts, { min: 1 });
     this.#onRetry = options.onRetry;
     this.#budget = options.budget;
-    if (this.#budget !== undefined && typeof (this.#budget as Partial<RetryBudget> | null)?.withdraw !== 'function')
-      throw new InvalidOptionError('budget', this.#budget, 'a RetryBudget');
     this.#isRetryable = options.isRetryable ?? ((error) => isWorthRepeating(error, options));
     const backoffMs = checkAtLeast('backoffMs', options.backoffMs ?? 100, 0);
     const maxBackoffMs = options.maxBackoffMs ?? Math.max(2000, backoffMs);

@@ -1,6 +1,6 @@
 import { withCallerStack } from '../../../base/core/caller-stack.ts';
 import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
+import { TimeoutError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { Deadlines, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
@@ -51,7 +51,6 @@ export class TimeLimit implements Policy {
   constructor(options: TimeLimitOptions) {
     const { timeoutMs, scope = 'attempt' } = options;
     checkOptionKeys('TimeLimit', options, 'timeoutMs scope clock');
-    if (scope !== 'attempt' && scope !== 'total') throw new InvalidOptionError('scope', scope, "'attempt' or 'total'");
     this.kind = `${scope}-time-limit`;
     this.#timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#clock = options.clock ?? systemClock;

@@ -1,5 +1,5 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
+import { OverloadedError } from '../../../base/core/errors.ts';
 import { failedBeforeSending } from '../../../base/core/network-errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { causesOf, isResourceExhausted } from '../../../base/core/reason.ts';
@@ -69,8 +69,6 @@ export class ConcurrencyLimiter implements Policy {
   constructor(options: ConcurrencyLimiterOptions = {}) {
     checkOptionKeys('ConcurrencyLimiter', options, 'algorithm windowMs minCalls isDrop clock');
     this.#algorithm = options.algorithm ?? gradient2();
-    if (typeof (this.#algorithm as Partial<ConcurrencyAlgorithm>).update !== 'function')
-      throw new InvalidOptionError('algorithm', this.#algorithm, 'a result of aimd(), vegas() or gradient2()');
     this.#windowMs = checkNumber('windowMs', options.windowMs ?? 1000, { min: 0, integer: false });
     this.#minCalls = checkNumber('minCalls', options.minCalls ?? 10, { min: 1 });
     this.#isDrop = options.isDrop ?? isOverload;

@@ -46,8 +46,6 @@ const MAX_KEYS = 1_000_000;
  * @throws InvalidOptionError
  */
 export function expressRateLimitStore(limiter: SharedRateLimiter): ExpressRateLimitStore {
-  if (typeof (limiter as Partial<SharedRateLimiter> | undefined)?.reset !== 'function')
-    throw new InvalidOptionError('limiter', limiter, 'a RedisRateLimiter or an SqlRateLimiter');
   const { rule, prefix } = limiter;
   // Tracks each key's rejected requests. The middleware may call `decrement` for those too, once it has answered.
   // The limiter never counted them, so passing that refund on would let extra requests through.

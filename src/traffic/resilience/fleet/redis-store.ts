@@ -2,7 +2,6 @@
  * The Redis storage of `RedisRateLimiter`. Each key holds the time at which its full limit is available again, and the
  * time until then is the key's "debt". A Lua script adds the cost of allowed calls to it atomically.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import type { RateRule } from '../limits/algorithm.ts';
@@ -48,9 +47,6 @@ export class RedisStore implements LimitStore {
 
   constructor(options: RedisRateLimiterOptions, rule: RateRule) {
     const { redis, name, keyPrefix = 'quorate:limit:', batchSize = 32 } = options;
-    if (typeof (redis as Partial<typeof redis> | undefined)?.eval !== 'function')
-      throw new InvalidOptionError('redis', redis, 'a Redis client with eval, such as an ioredis client');
-    if (typeof keyPrefix !== 'string') throw new InvalidOptionError('keyPrefix', keyPrefix, 'a string');
     this.#script = new RedisScript(redis, SCRIPT);
     this.#hasPlainKeys = options.keyPrefix !== undefined && name === undefined;
     this.prefix = this.#hasPlainKeys ? keyPrefix : keyPrefix + prefixOf(rule, name);

@@ -1,5 +1,4 @@
 import type { HostPort } from '../../../base/core/address.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys, checkBoolean } from '../../../base/core/options.ts';
 import type { ReportOptions } from '../../../base/core/report.ts';
 import { checkListen } from '../../../io/transport/tcp/address.ts';
@@ -119,13 +118,7 @@ export function checkSharedOptions(
   return {
     maxMessageBytes: checkNumber('maxMessageBytes', maxMessageBytes, { min: 1, max: 2 ** 31 - 1 }),
     maxCalls: checkMaxCalls(options.maxCalls ?? defaultMaxCalls),
-    compresses: checkCompression(options.compression),
+    compresses: options.compression === 'gzip',
     keepAliveTimeoutMs: checkNumber('keepAliveTimeoutMs', options.keepAliveTimeoutMs ?? 20_000, TIMEOUT_RANGE),
   };
-}
-
-/** Whether the option `compression` asks for gzip. @throws InvalidOptionError */
-function checkCompression(compression: unknown): boolean {
-  if (compression === undefined || compression === 'gzip') return compression === 'gzip';
-  throw new InvalidOptionError('compression', compression, "'gzip', or left out");
 }

@@ -2,7 +2,6 @@ import { createServer, type Server } from 'node:http';
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { formatAddress } from '../../../base/core/address.ts';
-import { isInstance } from '../../../base/core/copies.ts';
 import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
 import { pickOptions } from '../../../base/core/options.ts';
 import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
@@ -133,7 +132,6 @@ export class GrpcServer implements AsyncDisposable {
    * @throws InvalidOptionError
    */
   setServing(isServing: boolean, service = ''): void {
-    if (typeof service !== 'string') throw new InvalidOptionError('service', service, 'the name of a service');
     this.#health.set(service, isServing);
   }
 
@@ -247,7 +245,6 @@ function notGrpc(): Response {
  * if this process cannot listen on it
  */
 export async function openGrpcServer(server: RpcServer, options: GrpcServerOptions): Promise<GrpcServer> {
-  if (!isInstance(server, RpcServer)) throw new InvalidOptionError('server', server, 'a result of rpcServer()');
   if (server.status().state !== 'open') throw new ClosedError('the RPC server');
   return GrpcServer.open(server, options);
 }

@@ -1,4 +1,4 @@
-import { checkOptionKeys } from '../../../base/core/options.ts';
+import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
 import {
   checkAuthorities,
   checkIdentity,
@@ -34,7 +34,7 @@ export interface TlsContext {
  * @throws InvalidOptionError, whose message never includes a key
  */
 export function checkGrpcTls(tls: GrpcTlsOptions, side: 'server' | 'client'): TlsContext {
-  checkOptionKeys('tls', tls, 'cert key ca');
+  checkOptionKeys('tls', checkOptions('tls', tls, 'an object { cert, key, ca }'), 'cert key ca');
   const identity =
     side === 'server' || tls.cert !== undefined || tls.key !== undefined ? checkIdentity(tls) : undefined;
   return checkSecureContext({

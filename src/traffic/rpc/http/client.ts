@@ -3,7 +3,7 @@ import { isOwnTimeout, withCallerStack } from '../../../base/core/caller-stack.t
 import type { Clock } from '../../../base/core/clock.ts';
 import type { Codec } from '../../../base/core/codec.ts';
 import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import { checkLiveList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkLiveList } from '../../../base/core/options.ts';
 import { withUnknownOutcome } from '../../../base/core/outcome.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { Interruptible, onAbort, unlessAborted, watchTimeout } from '../../../base/waiting/index.ts';
@@ -104,7 +104,7 @@ export function httpClient(options: HttpClientOptions): HttpClient {
   };
   return {
     service(definition) {
-      const { codec } = Object(definition) as ServiceDefinition;
+      const { codec } = definition;
       const serviceSender =
         codec === undefined
           ? sender

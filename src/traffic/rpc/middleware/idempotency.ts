@@ -6,7 +6,7 @@ import { messagePackCodec } from '../../../base/codec/messagepack.ts';
 import { isEncodableText } from '../../../base/codec/utf8.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { crc32 } from '../../../base/core/crc32.ts';
-import { describeValue, InvalidOptionError } from '../../../base/core/errors.ts';
+import { describeValue } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { isPromise } from '../../../base/core/callback-results.ts';
@@ -76,8 +76,6 @@ function checkOwner(owner: unknown): string | number {
 export function idempotencyKeys(options: IdempotencyKeysOptions): Middleware<CallContext> {
   const { store, owner } = options;
   checkOptionKeys('idempotencyKeys', options, 'store owner ttlMs clock');
-  if (typeof (Object(store) as Partial<IdempotencyStore>).put !== 'function')
-    throw new InvalidOptionError('store', store, 'a store that all servers share, such as app.store');
   const ttlMs = checkNumber('ttlMs', options.ttlMs ?? 86_400_000, { min: 1, integer: false });
   const keys = new StoredKeys(store, options.clock ?? store.clock ?? systemClock, ttlMs);
   const codec = messagePackCodec();

@@ -1,4 +1,3 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 import { isPromise } from '../../../base/core/callback-results.ts';
 import type { Policy } from '../../resilience/policy.ts';
@@ -22,9 +21,6 @@ export interface LimitedOptions {
 export function limited(policy: Policy, options: LimitedOptions = {}): Middleware<CallContext> {
   const { key, priority } = options;
   checkOptionKeys('limited', options, 'key priority');
-  if (typeof (Object(policy) as Partial<Policy>).run !== 'function') {
-    throw new InvalidOptionError('policy', policy, 'an object with run, such as a RateLimiter of quorate/resilience');
-  }
   return (next) => (input, context) => {
     const { signal } = context;
     const run = (key: string | undefined): unknown =>

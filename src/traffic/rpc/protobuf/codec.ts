@@ -56,7 +56,6 @@ export interface ProtobufOptions {
  * @throws InvalidOptionError
  */
 export function protobufCodec(root: ProtobufRoot, options: ProtobufOptions = {}): CallCodec {
-  checkRoot(root);
   checkOptionKeys('protobufCodec', options, 'int64 keepUnknownFields');
   const decodeOptions = { ...decodeOptionsOf(options), fillsOptional: true };
   return {
@@ -70,12 +69,6 @@ export function protobufCodec(root: ProtobufRoot, options: ProtobufOptions = {})
       return method && methodCodecs(method, decodeOptions);
     },
   };
-}
-
-/** Checks that the argument is a `protobufjs` root. @throws InvalidOptionError */
-export function checkRoot(root: ProtobufRoot): void {
-  if (typeof (Object(root) as Partial<ProtobufRoot>).lookup !== 'function')
-    throw new InvalidOptionError('root', root, 'the root of protobufjs, such as protobuf.parse(text).root');
 }
 
 /** Validates the decoding options, and applies the defaults. @throws InvalidOptionError */

@@ -1,9 +1,9 @@
 import type { Codec } from '../../../base/core/codec.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { isPlain } from '../../../base/core/is-plain.ts';
-import { checkOptionKeys, checkRecord } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { checkSchema, type SchemaResult } from '../../../base/core/standard-schema.ts';
+import type { SchemaResult } from '../../../base/core/standard-schema.ts';
 import { PROTOBUF_TYPE, type MethodCodecs } from '../codecs.ts';
 import {
   andThen,
@@ -18,7 +18,6 @@ import {
   type StreamKind,
 } from '../contract.ts';
 import {
-  checkRoot,
   decodeOptionsOf,
   methodCodecs,
   servicesIn,
@@ -101,7 +100,6 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
   name: string,
   options: ProtobufServiceOptions<M> = {},
 ): ServiceDefinition<M> {
-  checkRoot(root);
   checkOptionKeys('protobufService', options, 'int64 keepUnknownFields methods');
   const decodeOptions = decodeOptionsOf(options);
   const service = findService(root, name);
@@ -109,7 +107,7 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
   const chosen: readonly (readonly [string, Method | undefined])[] =
     options.methods === undefined
       ? [...declared.keys()].map((key) => [key, undefined])
-      : checkRecord('methods', options.methods, 'an object such as { get: method() }');
+      : Object.entries(options.methods);
   const [methods, codecs] = [{} as Record<string, Method>, new Map<string, MethodCodecs>()];
   const decoded = new WeakSet<object>();
   for (const [key, userMethod] of chosen) {
@@ -118,7 +116,8 @@ export function protobufService<M extends Methods = Readonly<Record<string, Meth
     const types = typesOf(declaration);
     const protoCodecs = methodCodecs(declaration, decodeOptions, (values) => decoded.add(values));
     const stream = streamOf(declaration);
-    if (options.methods !== undefined) checkMethod(`methods.${key}`, userMethod, stream);
+    if (userMethod !== undefined && userMethod.stream !== stream)
+      throw new InvalidOptionError(`methods.${key}.stream`, userMethod.stream, `'${stream}', as in the .proto file`);
     // Input from a remote caller is validated strictly, without type conversion.
     const exactInput = { ...protoCodecs.input, encode: (value: unknown) => writeMessage(types.input, value, 'peer') };
     const input = createSchema(types.input, [exactInput], decoded, userMethod?.input);
@@ -176,12 +175,6 @@ function typesOf(declared: ServiceMethod): Record<'input' | 'output', MessageTyp
 function streamOf({ requestStream, responseStream }: ServiceMethod): StreamKind {
   if (requestStream === true) return responseStream === true ? 'both' : 'client';
   return responseStream === true ? 'server' : 'none';
-}
-
-function checkMethod(name: string, userMethod: Method | undefined, stream: StreamKind): void {
-  checkSchema(`${name}.input`, (Object(userMethod) as Method).input);
-  if (userMethod!.stream !== stream)
-    throw new InvalidOptionError(`${name}.stream`, userMethod!.stream, `'${stream}', as in the .proto file`);
 }
 
 /**

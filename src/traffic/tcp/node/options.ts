@@ -114,8 +114,6 @@ export type TcpProxySettings = Required<
 export function resolveSettings(options: TcpProxyOptions): TcpProxySettings {
   checkOptionKeys('tcpProxy', options, OPTION_KEYS);
   const proxyProtocol = options.proxyProtocol ?? false;
-  if (![1, 2, false].includes(proxyProtocol))
-    throw new InvalidOptionError('proxyProtocol', proxyProtocol, 'the version that the servers expect: 1 or 2');
   const halfMs = Math.ceil(checkNumber('timeoutMs', options.timeoutMs ?? Infinity, TIMEOUT_RANGE) / 2);
   return {
     proxyProtocol,

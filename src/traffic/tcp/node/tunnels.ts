@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Cancel } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
+import { ClosedError, OverloadedError } from '../../../base/core/errors.ts';
 import { type Report, Reporter } from '../../../base/core/report.ts';
 import { onAbort, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import type { ServerPool } from '../../http/server-pool.ts';
@@ -34,8 +34,6 @@ export class Tunnels {
    * list of servers.
    */
   accept(client: Socket): void {
-    if (typeof (client as Partial<Socket> | undefined)?.setKeepAlive !== 'function')
-      throw new InvalidOptionError('client', client, 'a socket; pass the proxy to createServer of node:net');
     client.on('error', () => {}); // client errors are routine; the tunnel cleans up on 'close'
     const { maxConnections } = this.settings;
     if (hasDisconnected(client)) return void client.destroy();

@@ -2,7 +2,7 @@ import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../../../base/core/options.ts';
 import { checkToken } from '../../keys/http-request.ts';
 import type { Signer } from './cookie-token.ts';
-import { checkWhenUnavailable, type WhenUnavailable } from './when-unavailable.ts';
+import type { WhenUnavailable } from './when-unavailable.ts';
 
 /**
  * Who sets the cookie, as in HAProxy. `insert`: the balancer sets its own cookie. `rewrite`: the application sets the
@@ -102,15 +102,10 @@ const INSERT_ONLY = [
 /** Validates the options of `CookieSessions`. @throws InvalidOptionError */
 export function checkCookieOptions(options: CookieSessionsOptions): void {
   checkOptionKeys('CookieSessions', options, OPTION_KEYS);
-  const { name, mode = 'insert', signer, maxIdleMs, maxLifeMs, whenUnavailable = 'another' } = options;
+  const { name, mode = 'insert', maxIdleMs, maxLifeMs } = options;
   checkToken('name', name);
-  if (signer !== undefined && (typeof signer?.sign !== 'function' || typeof signer.verify !== 'function'))
-    throw new InvalidOptionError('signer', signer, 'an object with sign and verify, such as hmacSigner(secret)');
-  if (!['insert', 'rewrite', 'prefix'].includes(mode))
-    throw new InvalidOptionError('mode', mode, "'insert', 'rewrite' or 'prefix'");
   if (maxIdleMs !== undefined) checkNumber('maxIdleMs', maxIdleMs, { min: 1000, integer: false });
   if (maxLifeMs !== undefined) checkNumber('maxLifeMs', maxLifeMs, { min: 1000, integer: false });
-  checkWhenUnavailable(whenUnavailable);
   const insertOption = INSERT_ONLY.find((option) => options[option] !== undefined);
   if (mode !== 'insert' && insertOption !== undefined)
     throw new InvalidOptionError(

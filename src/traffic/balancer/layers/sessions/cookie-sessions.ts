@@ -5,7 +5,7 @@ import { systemClock } from '../../../../base/core/system.ts';
 import { checkSignal } from '../../../../base/waiting/index.ts';
 import type { WaitOptions } from '../../../resilience/policy.ts';
 import type { Balancer, Lease, PickView } from '../../balancer.ts';
-import { checkBalancer, hasNode } from '../../checks.ts';
+import { hasNode } from '../../checks.ts';
 import { cookiePairs, fieldValue, type CookiePair, type HttpRequest } from '../../keys/http-request.ts';
 import { pickNodeWithView, pickWithView } from '../../pick-view.ts';
 import { effectiveState } from '../effective-state.ts';
@@ -116,7 +116,7 @@ export class CookieSessions<Context = void> {
   constructor(balancer: Balancer<Context>, options: CookieSessionsOptions) {
     checkCookieOptions(options);
     const { name, mode = 'insert', signer, maxIdleMs = Infinity, maxLifeMs = Infinity } = options;
-    this.#balancer = checkBalancer('balancer', balancer);
+    this.#balancer = balancer;
     this[INTERNALS] = { queue: queueOf(balancer) };
     this.#name = name;
     this.#mode = mode;

@@ -7,13 +7,7 @@ import { hashKey32 } from '../../../../base/hashing/key.ts';
 import { observeLease, type Balancer, type Lease, type RequestResult, type PickView } from '../../balancer.ts';
 import { isUp } from '../../reasons.ts';
 import { Layer, forbidInside } from '../layer.ts';
-import {
-  checkWhenUnavailable,
-  pickInPanic,
-  SessionUnavailableError,
-  throwIfFull,
-  type WhenUnavailable,
-} from './when-unavailable.ts';
+import { pickInPanic, SessionUnavailableError, throwIfFull, type WhenUnavailable } from './when-unavailable.ts';
 
 /** Options of {@link SessionTable}. */
 export interface SessionTableOptions<Context> {
@@ -156,7 +150,7 @@ export class SessionTable<Context> extends Layer<Context> {
     this.#idleMs = checkNumber('idleMs', idleMs, { min: 1, integer: false });
     this.#maxSessions = checkNumber('maxSessions', maxSessions, { min: 1 });
     this.#keepWhileOpen = keepWhileOpen;
-    this.#throwsIfUnavailable = checkWhenUnavailable(whenUnavailable) === 'refuse';
+    this.#throwsIfUnavailable = whenUnavailable === 'refuse';
     this.#now = now;
   }
 

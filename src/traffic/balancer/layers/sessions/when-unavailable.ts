@@ -1,4 +1,4 @@
-import { InvalidOptionError, QuorateError } from '../../../../base/core/errors.ts';
+import { QuorateError } from '../../../../base/core/errors.ts';
 import type { Balancer, Lease, PickView } from '../../balancer.ts';
 import { pickNodeWithView } from '../../pick-view.ts';
 import { FULL } from '../../reasons.ts';
@@ -29,12 +29,6 @@ export class SessionUnavailableError extends QuorateError {
     super('session-unavailable', `the server of this session, ${node}, is down`);
     this.node = node;
   }
-}
-
-/** Validates the option `whenUnavailable`, and returns it. @throws InvalidOptionError */
-export function checkWhenUnavailable(value: WhenUnavailable): WhenUnavailable {
-  if (value === 'another' || value === 'refuse') return value;
-  throw new InvalidOptionError('whenUnavailable', value, "'another' or 'refuse'");
 }
 
 /**

@@ -79,7 +79,7 @@ export function openApiOf(
     }
   };
   const paths: OpenApiObject = {};
-  for (const { name: service, methods, codec } of checkList('services', services, 'services').map(definitionOf)) {
+  for (const { name: service, methods, codec } of [...services].map(definitionOf)) {
     for (const [name, method] of Object.entries(methods)) {
       const input = isNoInput(method.input) ? undefined : describe(method.input, `${service}.${name}.input`);
       const output = isNoOutput(method.output)
@@ -122,10 +122,7 @@ function checkString(option: string, text: unknown): string {
 }
 
 function definitionOf(entry: ServiceDefinition | Implementation): ServiceDefinition {
-  const { service = entry } = Object(entry) as Partial<Implementation>;
-  const { name, methods } = Object(service) as Partial<ServiceDefinition>;
-  if (typeof name === 'string' && typeof methods === 'object') return service as ServiceDefinition;
-  throw new InvalidOptionError('a service in services', entry, 'a result of defineService() or implement()');
+  return 'service' in entry ? entry.service : entry;
 }
 
 /** The Standard JSON Schema extension of a schema. */
