@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { systemClock } from '../../base/core/system.ts';
-import { waitAtMost } from '../../base/waiting/index.ts';
+import { waitAtMost, PendingCalls } from '../../base/waiting/index.ts';
 
 /** How long a closing member waits for its peers to confirm its changes. */
 const CONFIRM_TIMEOUT_MS = 3000;
@@ -18,8 +18,7 @@ const PAUSED_CLOCK_MS = 50;
 export class PeerWaits {
   readonly #clock: Clock;
   readonly #pollMs: number;
-  /** For each wait in progress, a function that ends the wait if its condition holds. */
-  readonly #conditionChecks = new Set<() => void>();
+  readonly #waits = new PendingCalls();
   #isEnded = false;
 
   constructor(clock: Clock, pollMs = POLL_INTERVAL_MS) {
@@ -29,13 +28,11 @@ export class PeerWaits {
 
   /** Asks the peers repeatedly until the condition holds. */
   async until(isDone: () => boolean, askPeers: () => void, signal?: AbortSignal): Promise<void> {
-    while (!this.#isEnded && !isDone()) {
-      const done = Promise.withResolvers<void>();
-      const check = (): void => void ((this.#isEnded || isDone()) && done.resolve());
-      this.#conditionChecks.add(check);
+    const isOver = (): boolean => this.#isEnded || isDone();
+    const limit = { clock: this.#clock, timeoutMs: this.#pollMs, signal };
+    while (!isOver()) {
       askPeers();
-      const limit = { clock: this.#clock, timeoutMs: this.#pollMs, signal };
-      await waitAtMost(limit, done.promise).finally(() => this.#conditionChecks.delete(check));
+      if (!isOver()) await this.#waits.until(limit, () => isOver() || undefined);
     }
   }
 
@@ -55,7 +52,7 @@ export class PeerWaits {
 
   /** Checks the conditions of all waits again. */
   wake(): void {
-    for (const check of this.#conditionChecks) check();
+    this.#waits.check();
   }
 
   /** Ends all waits, including future waits. */

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import type { Channel } from '../../../base/core/transport.ts';
-import { onDeadline } from '../../../base/waiting/index.ts';
+import { PendingCalls } from '../../../base/waiting/index.ts';
 import { show } from '../compare.ts';
 import { ConformanceError } from './case.ts';
 
@@ -20,7 +20,7 @@ export class ChannelRecorder {
   /** Stops listening. */
   readonly stop: () => void;
   readonly #waitLimit: CaseWaitLimit;
-  readonly #waiters = new Set<() => void>();
+  readonly #waiters = new PendingCalls();
 
   /** Starts listening. @param onMessage - called for each message, before any waiter resolves */
   constructor(
@@ -33,11 +33,11 @@ export class ChannelRecorder {
       message: (from, message) => {
         this.messages.push({ from, message });
         onMessage(from, message);
-        this.#notifyWaiters();
+        this.#waiters.check();
       },
       peer: (id, up) => {
         this.peerEvents.push(`${id} ${up ? 'up' : 'down'}`);
-        this.#notifyWaiters();
+        this.#waiters.check();
       },
     });
   }
@@ -58,30 +58,13 @@ export class ChannelRecorder {
   }
 
   /** Resolves when the condition holds. It is checked after each event. */
-  until(expected: string, condition: () => boolean): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const { clock, timeoutMs } = this.#waitLimit;
-      const cancel = onDeadline(clock, timeoutMs, () => {
-        this.#waiters.delete(check);
-        reject(new ConformanceError(`expected ${expected} within ${timeoutMs} ms; saw ${this.#summary()}`));
-      });
-      const check = (): void => {
-        if (!condition()) return;
-        cancel();
-        this.#waiters.delete(check);
-        resolve();
-      };
-      this.#waiters.add(check);
-      check();
-    });
+  async until(expected: string, condition: () => boolean): Promise<void> {
+    if (condition() || (await this.#waiters.until(this.#waitLimit, () => condition() || undefined))) return;
+    throw new ConformanceError(`expected ${expected} within ${this.#waitLimit.timeoutMs} ms; saw ${this.#summary()}`);
   }
 
   #summary(): string {
     const last = this.messages.length === 0 ? '' : `, the last ${show(this.contents.at(-1))}`;
     return `${this.messages.length} messages${last}, and the peer events ${show(this.peerEvents)}`;
-  }
-
-  #notifyWaiters(): void {
-    for (const check of this.#waiters) check();
   }
 }

@@ -8,7 +8,7 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import type { Transport } from '../../../base/core/transport.ts';
-import { checkSignal, sleep, watchTimeout } from '../../../base/waiting/index.ts';
+import { checkSignal, sleep, PendingCalls } from '../../../base/waiting/index.ts';
 import { Expectations, withoutClusterId } from './expectations.ts';
 import type { RecordedEvent, Recording } from './recording.ts';
 import type { ReplayRules } from './rules.ts';
@@ -101,7 +101,7 @@ class Replay {
   readonly #peers = new Map<NodeId, Transport>();
   /** The peers that are connected with the node. */
   readonly #connectedPeers = new Set<NodeId>();
-  readonly #waiters = new Set<() => void>();
+  readonly #waiters = new PendingCalls();
   /** When the last message was replayed: `at` in recorded time, and `now` by the clock. */
   #lastPlayed = { at: 0, now: 0 };
   #played = 0;
@@ -199,11 +199,11 @@ class Replay {
     transport.channel(name, codec === undefined ? {} : { codec }).listen({
       message: (from, message) => {
         if (from === this.#recording.node) this.#expectations.receive(name, transport.id, message);
-        this.#notifyWaiters();
+        this.#waiters.check();
       },
       peer: (id, up) => {
         if (id === this.#recording.node) this.#connectedPeers[up ? 'add' : 'delete'](transport.id);
-        this.#notifyWaiters();
+        this.#waiters.check();
       },
     });
   }
@@ -220,30 +220,13 @@ class Replay {
   }
 
   /** Resolves with false once the condition holds, or with true on a timeout. */
-  #timesOutWaitingFor(condition: () => boolean): Promise<boolean> {
-    return new Promise((resolve, reject) => {
-      const end = (settle: () => void): void => {
-        unwatch();
-        this.#waiters.delete(check);
-        settle();
-      };
-      const check = (): void => (condition() ? end(() => resolve(false)) : undefined);
-      const unwatch = watchTimeout(
-        this.#options,
-        () => end(() => resolve(true)),
-        (reason) => end(() => reject(reason)),
-      );
-      this.#waiters.add(check);
-      check();
-    });
+  async #timesOutWaitingFor(condition: () => boolean): Promise<boolean> {
+    this.#options.signal?.throwIfAborted();
+    return !condition() && !(await this.#waiters.until(this.#options, () => condition() || undefined));
   }
 
   #pause(ms: number): Promise<void> {
     return sleep(this.#options.clock, ms, this.#options.signal);
-  }
-
-  #notifyWaiters(): void {
-    for (const check of this.#waiters) check();
   }
 }
 
