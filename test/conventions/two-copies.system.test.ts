@@ -112,9 +112,9 @@ it('the constants that drivers compare by identity are the same in both copies',
 });
 
 it('the schemas that check nothing are recognised by another copy', () => {
-  expect(theirs.isNoInput(ours.method().input)).toBe(true);
-  expect(theirs.isNoOutput(ours.method().output)).toBe(true);
-  expect(theirs.isBareType(ours.type())).toBe(true);
+  expect(theirs.isNoInput(ours.rpc.method().input)).toBe(true);
+  expect(theirs.isNoOutput(ours.rpc.method().output)).toBe(true);
+  expect(theirs.isBareType(ours.rpc.type())).toBe(true);
 });
 
 it('a wait on the `systemClock` of another copy keeps the process alive', () => {

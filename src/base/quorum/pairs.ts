@@ -1,4 +1,5 @@
 /** Pairs of quorum systems whose quorums must intersect: for reads and writes, and for the phases of Paxos. */
+import { InvalidOptionError } from '../core/errors.ts';
 import type { FixedMembers } from '../core/members.ts';
 import type { NodeId } from '../core/node-id.ts';
 import { checkNumber } from '../core/options.ts';
@@ -43,7 +44,11 @@ function intersectingPair(
   second: QuorumSystem | undefined,
   names: readonly [string, string],
 ): [QuorumSystem, QuorumSystem] {
-  if (first === undefined) return [dual(second!), second!];
+  if (first === undefined) {
+    if (second === undefined)
+      throw new InvalidOptionError(names[1], second, `a quorum system, unless ${names[0]} is set`);
+    return [dual(second), second];
+  }
   if (second === undefined) return [first, dual(first)];
   requireIntersection(first, second, names);
   return [first, second];

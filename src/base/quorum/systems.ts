@@ -4,7 +4,7 @@
 import { InvalidOptionError } from '../core/errors.ts';
 import type { FixedMembers } from '../core/members.ts';
 import type { NodeId } from '../core/node-id.ts';
-import { checkList, checkNumber } from '../core/options.ts';
+import { checkList, checkNumber, checkRecord } from '../core/options.ts';
 import { checkMembers, majoritySize } from './majority.ts';
 import { and, choose, formatSystem, isSystem, makeSystem, or, type Part, type QuorumSystem } from './system.ts';
 
@@ -23,7 +23,9 @@ export function weighted(
   weights: Readonly<Record<NodeId, number>> | readonly (readonly [Part, number])[],
   threshold?: number,
 ): QuorumSystem {
-  const pairs: readonly (readonly [Part, number])[] = isPairs(weights) ? weights : Object.entries(weights);
+  const pairs: readonly (readonly [Part, number])[] = isPairs(weights)
+    ? weights
+    : checkRecord('weights', weights, 'an object of weights by member, or a list of pairs');
   let total = 0;
   for (const [part, weight] of pairs) {
     const name = isSystem(part) ? formatSystem(part) : part;
@@ -126,7 +128,11 @@ export function wall(rows: readonly (readonly NodeId[])[]): QuorumSystem {
  * @throws InvalidOptionError
  */
 export function hierarchical(groups: readonly (readonly NodeId[] | Readonly<Record<NodeId, number>>)[]): QuorumSystem {
-  const pairs = groups.map((group) => (isList(group) ? group.map((id) => [id, 1] as const) : Object.entries(group)));
+  const pairs = groups.map((group) =>
+    isList(group)
+      ? group.map((id) => [id, 1] as const)
+      : checkRecord('group', group, 'a list, or an object of weights'),
+  );
   const members = pairs.flatMap((group) => group.map(([id]) => id));
   checkMembers('groups', members);
   // Groups whose members all have weight 0 do not vote. The weights are validated later, by `weighted`.

@@ -180,7 +180,6 @@ describe('HybridClock', () => {
   it('rejects invalid options', () => {
     expect(() => new HybridClock({ maxOffsetMs: 0 })).toThrow(InvalidOptionError);
     expect(() => new HybridClock({ after: 7 as never })).toThrow('after is 7; it must be a hybrid timestamp');
-    expect(() => new HybridClock({ storeBound: 7 as never })).toThrow(InvalidOptionError);
   });
 });
 

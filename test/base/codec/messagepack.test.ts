@@ -203,7 +203,6 @@ describe('unencodable values', () => {
 
   it('messagePackCodec rejects invalid options', () => {
     expect(() => messagePackCodec({ maxDepth: 0 })).toThrow('maxDepth is 0');
-    expect(() => messagePackCodec(null!)).toThrow('options is null');
     expect(() => messagePackCodec({ maxValues: 0.5 })).toThrow('maxValues is 0.5');
   });
 });

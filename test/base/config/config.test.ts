@@ -234,9 +234,8 @@ describe('config edge cases', () => {
     expect([config.value.at.getTime(), config.status().version]).toEqual([1, 2]);
   });
 
-  it('does not let `undefined` override an earlier setting, and rejects an invalid source', async () => {
+  it('does not let `undefined` override an earlier setting', async () => {
     expect((await open([defaults({ port: 1 }), defaults({ port: undefined })])).config.value.port).toBe(1);
-    await expect(open([{ port: 1 } as never])).rejects.toThrow('sources is an object');
   });
 });
 

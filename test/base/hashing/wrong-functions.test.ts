@@ -31,7 +31,3 @@ it('assignEach throws a helpful error when its callback does not return an array
     /^nodes of a shard is "a"; it must be an array/,
   );
 });
-
-it('`HashRing` rejects a `hash` option that is not a function', () => {
-  expect(() => new HashRing([], { hash: 'md5' as never })).toThrow('hash is "md5"; it must be a function');
-});

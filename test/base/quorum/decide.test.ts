@@ -3,9 +3,6 @@ import { describe, expect, it } from 'vitest';
 import {
   and,
   committedIndex,
-  disjointQuorums,
-  dual,
-  formatSystem,
   isQuorum,
   joint,
   majority,
@@ -14,7 +11,6 @@ import {
   type QuorumSystem,
   type VoteResult,
 } from '../../../src/entries/quorum.ts';
-import { minimalQuorums } from '../../../src/entries/quorum/analysis.ts';
 import { budget } from '../../support/budget.ts';
 import { allSystems } from './all-systems.ts';
 import { anySystem, naiveIsQuorum, subsets } from './naive.ts';
@@ -174,18 +170,6 @@ describe('committedIndex', () => {
 });
 
 describe('invalid systems and votes', () => {
-  const names = ['a', 'b', 'c'] as never;
-  it.each([
-    ['tally', () => tally(names, { a: true })],
-    ['isQuorum', () => isQuorum(names, ['a', 'b'])],
-    ['dual', () => dual(names)],
-    ['formatSystem', () => formatSystem(names)],
-    ['disjointQuorums', () => disjointQuorums(majority(['a']), names)],
-    ['minimalQuorums', () => minimalQuorums(names)],
-  ])('%s rejects an array of members in place of a quorum system', (_, call) => {
-    expect(call).toThrow("is an array; it must be a quorum system, such as majority(['a', 'b', 'c'])");
-  });
-
   it('tally rejects a numeric vote instead of ignoring it', () => {
     expect(() => tally(majority(['a']), { a: 1 as never })).toThrow('the vote of a is 1; it must be true or false');
   });

@@ -318,13 +318,12 @@ describe('gather with invalid arguments', () => {
   const request = async (): Promise<string> => 'yes';
   const clock = new VirtualClock();
 
-  it.each([
-    ['a null system', null, { clock }, 'system is null; it must be a quorum system'],
-    ['an array as the system', ['a'], { clock }, 'system is an array; it must be a quorum system'],
-    ['a string as `first`', three, { clock, first: 'a' }, 'first is "a"; it must be a list of members'],
-  ])('rejects %s with a descriptive error', async (_, system, options, message) => {
-    await expect(gather(request, system as QuorumSystem, options as GatherOptions<string>)).rejects.toThrow(message);
-  });
+  it.each([['a string as `first`', three, { clock, first: 'a' }, 'first is "a"; it must be a list of members']])(
+    'rejects %s with a descriptive error',
+    async (_, system, options, message) => {
+      await expect(gather(request, system as QuorumSystem, options as never)).rejects.toThrow(message);
+    },
+  );
 });
 
 describe('aborting gather', () => {

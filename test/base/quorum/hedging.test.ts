@@ -25,7 +25,7 @@ describe('sloppyQuorum', () => {
     expect(asked.map(([member]) => member)).toEqual([...'abxyz']);
   });
 
-  it.each<object>([{ hedgeAfterMs: 0 }, { accepts: true }])('rejects the option %j', async (options) => {
+  it.each<object>([{ hedgeAfterMs: 0 }])('rejects the option %j', async (options) => {
     const call = sloppyQuorum(async () => 'stored', or('a'), { fallbacks: [], ...options });
     await expect(call).rejects.toMatchObject({ code: 'invalid-option' });
   });

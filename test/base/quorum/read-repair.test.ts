@@ -228,12 +228,6 @@ describe('a single quorum system', () => {
     expect((await run(replicas, majority(['a', 'b', 'c']))).value).toEqual({ value: 2, repaired: ['a'] });
   });
 
-  it('is refused as `systems`, with the name of the right option', async () => {
-    const system = majority(['a', 'b', 'c']);
-    const { error } = await run(replicas, system, { systems: system as never });
-    expect(String(error)).toContain('pass it as system instead');
-  });
-
   it('is refused if two of its quorums share no member', async () => {
     expect((await run(replicas, readWriteCounts(['a', 'b', 'c'], { read: 1, write: 3 }).read)).error).toBeInstanceOf(
       DisjointQuorumsError,

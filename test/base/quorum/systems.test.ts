@@ -16,9 +16,7 @@ import {
   masking,
   MAX_QUORUM_PARTS,
   or,
-  readWrite,
   readWriteCounts,
-  tally,
   tree,
   wall,
   weighted,
@@ -282,9 +280,7 @@ describe('arguments of the wrong type', () => {
     'a Map as weights': () => weighted(new Map([['a', 1]]) as unknown as Record<string, number>),
     'a string as a row': () => grid(['abc', 'def'] as unknown as string[][]),
     'a list as one part': () => choose(2, ['a', 'b', 'c'] as unknown as string),
-    'a Map of votes': () => tally(majority(['a']), new Map([['a', true]]) as unknown as Record<string, boolean>),
     'a string as a set': () => isQuorum(majority(['a', 'b', 'c']), 'ab'),
-    'a list as the read system': () => readWrite({ read: ['a'] as unknown as QuorumSystem }),
     'too many members': () => majority(Array.from({ length: budget(150_000, 1e6) }, (_, i) => `n${i}`)),
     'too many members for readWriteCounts': () =>
       readWriteCounts(

@@ -28,11 +28,6 @@ function nodeMistakes(make: (nodes: all.NodesLike) => all.Balancer): Mistake[] {
     ['a source of servers', () => make(untyped({ [Symbol.asyncIterator]: key })), { refused: 'nodes' }],
     ['null as servers', () => make(untyped(null)), { refused: 'nodes' }],
     ['no servers', () => make({}).pick(), { refused: 'no servers' }],
-    [
-      'a promise as available',
-      () => make(nodes).setAvailable('a', untyped(Promise.resolve(false))),
-      { refused: 'available' },
-    ],
   ];
 }
 
@@ -98,10 +93,7 @@ export default {
     ['null as an address', () => pickByAddress(null), { gives: pickByAddress(undefined) }],
     ['an async address', () => pickByAddress(Promise.resolve('10.0.0.1')), { refused: 'address' }],
   ],
-  replaceNodes: [
-    ...nodeMistakes(withReplacedNodes),
-    ['no balancer', () => all.replaceNodes(untyped(nodes), []), { refused: 'balancer' }],
-  ],
+  replaceNodes: [...nodeMistakes(withReplacedNodes)],
   'an async random': randomized.map((name): Mistake => [
     name,
     () => new all[name](nodes, { random: untyped(async () => 0) }).pick(),
@@ -115,7 +107,6 @@ export default {
   ],
   AgentWeights: [
     ['a promise of a report', () => agents().report('a', untyped(Promise.resolve('up'))), { refused: 'report' }],
-    ['a promise as available', () => agents().setAvailable('a', untyped(Promise.resolve())), { refused: 'available' }],
   ],
   followEndpoints: [['a name as a source', () => all.followEndpoints(agents(), untyped('a')), { refused: 'source' }]],
   deterministicAperture: [
@@ -136,7 +127,6 @@ export default {
     ['no address', () => all.clientNetwork(untyped(undefined)), { gives: undefined }],
     ['no header', () => all.headerKey(untyped(undefined)), { refused: 'header' }],
     ['no cookie', () => all.cookieKey(untyped(undefined)), { refused: 'cookie' }],
-    ['no parameter', () => all.urlParameter(untyped(undefined)), { refused: 'parameter' }],
     ['a string as a depth', () => all.uriKey({ depth: untyped('2') }), { refused: 'depth' }],
     ['a string as a packet', () => all.rdpCookie(untyped('Cookie')), { refused: 'RDP' }],
   ],

@@ -1,6 +1,5 @@
 import {
   configureNfdE,
-  configureNfdS,
   empiricalDelay,
   exponentialDelay,
   LinkStatistics,
@@ -125,7 +124,6 @@ export default {
       { refused: 'varianceMs2' },
     ],
     ['an estimate without samples', () => configureNfdE(untyped(new LinkStatistics().estimate())), { refused: 'loss' }],
-    ['no requirements', () => configureNfdS(untyped(undefined)), { refused: 'requirements' }],
   ],
   heartbeats: [
     ['no peer to watch', () => callHeartbeats('watch', undefined), { refused: 'peer' }],

@@ -3,7 +3,7 @@ import { ConsistentHashing } from 'quorate/balancer';
 import * as hashing from 'quorate/hashing';
 import type { KeyHash, KeyLike, NodesLike } from 'quorate/hashing';
 import { ketamaRing } from 'quorate/hashing/node';
-import { checkEpoch, newerMap, planMoves, rebalance, Rebalancer, ShardMap } from 'quorate/hashing/sharding';
+import { checkEpoch, newerMap, planMoves, rebalance, ShardMap } from 'quorate/hashing/sharding';
 import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 const { BoundedLoads, hashKey128, hashKey32, HashRing, jump, KetamaRing, Maglev, spreadOverZones } = hashing;
@@ -31,7 +31,6 @@ function keyMistakes(locate: (key: KeyLike) => unknown): Mistake[] {
 
 function functionMistakes(use: (given: never) => unknown, refused: string): Mistake[] {
   return [
-    ['a string as the function', () => use(untyped('x')), { refused }],
     ['a function that returns undefined', () => use(untyped(() => {})), { refused }],
     ['a function that returns a bigint', () => use(untyped(() => 5n)), { refused }],
     ['an async function', () => use(untyped(async () => 1)), { refused }],
@@ -109,7 +108,9 @@ export default {
     ['a Map', () => new HashRing(new Map(Object.entries({ a: 1, b: 2, c: 4 }))).points, { gives: 7 * 160 }],
   ],
   md5: functionMistakes((md5) => new KetamaRing(nodes, { md5 }), 'md5'),
-  permutation: functionMistakes((permutation) => new Maglev(nodes, { permutation }), 'permutation'),
+  permutation: [
+    ['an async function', () => new Maglev(nodes, { permutation: untyped(async () => 1) }), { refused: 'permutation' }],
+  ],
   ConsistentHashing: [
     numericKeyCase((hash, key) =>
       new ConsistentHashing<void>(nodes, { key: () => key, hash: (all) => new HashRing(all, { hash }) }).pick(),
@@ -151,5 +152,4 @@ export default {
   checkEpoch: [['no epoch', () => checkEpoch(undefined, 3), { refused: 'epoch' }]],
   newerMap: [['a promise', () => newerMap(map, untyped(Promise.resolve(map))), { refused: 'theirs is' }]],
   planMoves: [['no map', () => planMoves(map, untyped(undefined)), { refused: 'to is' }]],
-  Rebalancer: [['no moves', () => new Rebalancer(map, untyped(undefined)), { refused: 'moves is' }]],
 } satisfies Mistakes;

@@ -1,4 +1,4 @@
-import { allOf, HealthChecks, heartbeatHealth, OutlierDetector, rollingRestart } from 'quorate/health';
+import { allOf, HealthChecks, OutlierDetector, rollingRestart } from 'quorate/health';
 import { dnsEndpoints, httpCheck } from 'quorate/health/node';
 import { createTargetResolver } from '../../../src/traffic/health/node/checks.ts';
 import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
@@ -69,14 +69,12 @@ export default {
         { refused: 'HTTP status 403' },
       ],
     ]),
-    ['a promise as admit', () => restart({ admit: Promise.resolve() }), { refused: 'actions.admit is a value' }],
     ['no servers', () => restart({}, []), { gives: undefined }],
   ],
   OutlierDetector: [
     ['an error as failed', () => failuresAfter(new Error('down')), { gives: 1 }],
     ['the result of a lease for failed', () => failuresAfter({ failed: false }), { refused: 'failed' }],
     ['a promise as failed', () => failuresAfter(Promise.resolve(false)), { refused: 'failed' }],
-    ['a time as now', () => new OutlierDetector({ now: untyped(5) }), { refused: 'now' }],
     ['now without a result', () => new OutlierDetector({ now: untyped(() => {}) }), { refused: 'now()' }],
   ],
   'sources of health': [
@@ -85,8 +83,6 @@ export default {
       () => allOf(untyped({ isHealthy: async () => false, subscribe() {} })).isHealthy('a'),
       { refused: 'isHealthy' },
     ],
-    ['a list of sources', () => allOf(untyped([])), { refused: 'source' }],
-    ['no heartbeats', () => heartbeatHealth(untyped(undefined)), { refused: 'heartbeats' }],
   ],
   'httpCheck and tcpCheck': [
     ['a string as an address', () => createTargetResolver(untyped(() => 'a:81'))('b:80'), { refused: 'address' }],

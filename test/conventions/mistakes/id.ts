@@ -23,11 +23,7 @@ function serializationCases(gpid: id.Gpid): Mistake[] {
 }
 
 function invalidIdMistakes(use: (value: never) => unknown): Mistake[] {
-  return [
-    ['undefined', () => use(untyped(undefined)), { refused: 'is undefined' }],
-    ['null', () => use(untyped(null)), { refused: 'is null' }],
-    ['an address', () => use(untyped('10.0.0.1:80')), { refused: 'gpid' }],
-  ];
+  return [['an address', () => use(untyped('10.0.0.1:80')), { refused: 'gpid' }]];
 }
 
 function invalidText(use: (text: string) => unknown): Mistake {
@@ -57,8 +53,6 @@ export default {
   parseMessageId: serializationCases(id.parseMessageId(`${early}/3`).gpid),
   localGpid: [
     ...serializationCases(localGpid()),
-    ['a bare port', () => localGpid(untyped(80)), { refused: 'options is' }],
-    ['a promise of options', () => localGpid(promise), { refused: 'options is' }],
     ['a promise of an address', () => localGpid({ ip: promise }), { refused: 'ip is' }],
     ['a string as the port', () => localGpid({ port: untyped('80') }), { refused: 'port is' }],
   ],

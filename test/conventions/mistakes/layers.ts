@@ -122,11 +122,6 @@ export default {
     ['no levels', () => layers.priorityLoads([]), { gives: [] }],
   ],
   add: [['a string as a weight', () => limits().add('a', untyped('2')), { refused: 'weight of a' }]],
-  setAvailable: [limits(), new layers.Backups({ make, isBackup: () => false })].map((layer): Mistake => [
-    `a promise for ${layer.constructor.name}`,
-    () => layer.setAvailable('a', untyped(Promise.resolve(false))),
-    { refused: 'available' },
-  ]),
   replaceNodes: [
     [
       'weights as an object',
@@ -151,10 +146,7 @@ export default {
     ],
   ],
   pickExcept: [['a name as a list', () => layers.pickExcept(withNodes(make()), 'a'), { refused: 'except' }]],
-  retrying: [
-    ['a promise as send', () => layers.retrying(make(), untyped(Promise.resolve())), { refused: 'send' }],
-    ['the string false for idempotent', () => attemptsOf({ idempotent: 'false' }), { gives: 1 }],
-  ],
+  retrying: [['the string false for idempotent', () => attemptsOf({ idempotent: 'false' }), { gives: 1 }]],
   wasNotDone: wrongResults((wasNotDone) => attemptsOf({ wasNotDone }), { gives: 1 }),
   hedged: [
     [

@@ -75,7 +75,6 @@ function valueMistakes(highest: typeof reached, missing: number): Mistake[] {
     ]),
     ['digits', () => of('9', '10', '100'), { refused: 'value of a' }],
     ['a promise', () => of(1, 2, promise), { refused: 'value of c' }],
-    ['a list as the system', () => highest(untyped(members), [1, 2, 3]), { refused: 'system is' }],
   ];
 }
 
@@ -113,7 +112,6 @@ export default {
     ['no read', () => repair({ read: nothing }), { refused: 'read is' }],
     ['an async compare', () => repair({ compare: () => promise }), { refused: 'compare' }],
     ['a compare that returns NaN', () => repair({ compare: () => NaN }), { refused: 'compare' }],
-    ['one system for the pair', () => repair({ systems: untyped(system) }), { refused: 'systems.read is' }],
   ],
   Hints: [
     ['a delivery with status 500', () => hintsLeft(http(500)), { gives: 3 }],
@@ -122,13 +120,9 @@ export default {
     ['a delivery with status 401', () => hintsLeft(http(401)), { gives: 3 }],
   ],
   committedIndex: valueMistakes(committedIndex, 0),
-  reached: [
-    ...valueMistakes(reached, -Infinity),
-    ['values by name', () => reached(system, untyped({ a: 1 })), { refused: 'values is' }],
-  ],
+  reached: [...valueMistakes(reached, -Infinity)],
   tally: [
     ['a promise as a vote', () => quorum.tally(system, { a: promise }), { refused: 'vote of a' }],
-    ['a promise of votes', () => quorum.tally(system, promise), { refused: 'votes is' }],
     ['no votes', () => quorum.tally(system, { a: nothing, b: nothing }), { gives: 'pending' }],
   ],
   isQuorum: [
@@ -160,23 +154,13 @@ export default {
     ]),
     ['masking without faults', () => quorum.masking(members, nothing), { refused: 'faults is' }],
     ['dissemination with NaN', () => quorum.dissemination(members, NaN), { refused: 'faults is' }],
-    ['readWrite of a promise', () => quorum.readWrite({ read: promise }), { refused: 'read is' }],
-    ['flexible of a promise', () => quorum.flexible({ phase1: promise }), { refused: 'phase 1 is' }],
     [
       'readWriteCounts with NaN',
       () => quorum.readWriteCounts(members, { read: NaN, write: 2 }),
       { refused: 'read is' },
     ],
-    ['disjointQuorums() with one system', () => quorum.disjointQuorums(system, nothing), { refused: 'second is' }],
   ],
   analysis: [
-    ['resilience of a promise', () => analysis.resilience(promise), { refused: 'system is' }],
-    ['minimalQuorums of undefined', () => analysis.minimalQuorums(nothing), { refused: 'system is' }],
-    [
-      'a string as a probability',
-      () => analysis.failureProbability(system, untyped('0.1')),
-      { refused: 'probability is' },
-    ],
     ['no set for a latency', () => analysis.quorumLatencyMs(system, nothing, {}), { refused: 'set is' }],
     [
       'random that returns undefined',

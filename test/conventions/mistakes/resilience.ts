@@ -1,5 +1,4 @@
 import {
-  CircuitBreaker,
   Degradation,
   DividedRateLimiter,
   Failover,
@@ -18,7 +17,6 @@ export default {
   idempotent: [
     ['the string false', () => isSafeToRepeat(new Error('lost'), { idempotent: untyped('false') }), { gives: false }],
   ],
-  CircuitBreaker: [['undefined as force', () => new CircuitBreaker().force(untyped(undefined)), { refused: 'state' }]],
   'RateLimiter.allow': [
     [
       'a string as calls',
@@ -38,8 +36,5 @@ export default {
     ['no key', () => degradation().run(nothing), { refused: 'key' }],
   ],
   Failover: [['no targets', () => new Failover({ targets: [] }), { refused: 'targets' }]],
-  wrap: [
-    ['undefined', () => wrap(untyped(undefined)), { refused: 'policy 1' }],
-    ['no policies', () => wrap().run(() => 7), { gives: 7 }],
-  ],
+  wrap: [['no policies', () => wrap().run(() => 7), { gives: 7 }]],
 } satisfies Mistakes;

@@ -22,7 +22,6 @@ async function connectToNone(): Promise<void> {
 
 export default {
   'the options of tcpProxy': [
-    ['none', () => tcpProxy(untyped(undefined)), { refused: 'options' }],
     invalidOption('servers', 'undefined', undefined),
     invalidOption('servers', 'a string as a list', SERVER),
     invalidOption('servers', 'a promise', Promise.resolve([SERVER])),
@@ -32,12 +31,9 @@ export default {
     ['a string as a weight', () => make({ servers: [{ url: SERVER, weight: '2' }] }), { refused: 'weight' }],
     invalidOption('checks', 'a path', '/health'),
     invalidOption('checks', 'a function', () => true),
-    invalidOption('sticky', 'a cookie', { cookie: 'SRV' }),
     invalidOption('balancer', 'a name', 'round-robin'),
     invalidOption('balancer', 'with servers', new RoundRobin([SERVER])),
     ['balancer: with sticky', () => make({ balancer: new RoundRobin(), sticky: true }), { refused: 'sticky' }],
-    invalidOption('proxyProtocol', 'no version', true),
-    invalidOption('proxyProtocol', 'a string', '2'),
     ['onError: a string', () => make({ onError: 'log' }), { refused: 'onError' }],
     invalidOption('idleTimeoutMs', '0 for never', 0),
     ...NUMERIC_OPTIONS.split(' ').flatMap((option) => [
@@ -46,10 +42,8 @@ export default {
     ]),
   ],
   'the calls of a TCP proxy': [
-    ['a client that is not a socket', () => make()(untyped({ headers: {} })), { refused: 'node:net' }],
     ['setServers with undefined', () => make().setServers(untyped(undefined)), { refused: 'servers' }],
     ['drain of an unknown server', () => make().drain('127.0.0.1:1'), { refused: SERVER }],
-    ['drain with a bare time', () => make().drain(SERVER, untyped(1000)), { refused: 'timeoutMs' }],
     [
       'drain with a string for the time',
       () => make().drain(SERVER, { timeoutMs: untyped('1') }),

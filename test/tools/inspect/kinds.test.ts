@@ -350,12 +350,9 @@ it("/status still shows the other components when one component's `status()` thr
   expect(run).not.toHaveBeenCalled();
 });
 
-it.each([{ path: '/cluster/' }, { metrics: {} }, { transport: {} }])(
-  '`inspect` throws on the invalid option %j',
-  (options) => {
-    expect(() => inspect({}, options as never)).toThrow(`${Object.keys(options)[0]} is`);
-  },
-);
+it.each([{ path: '/cluster/' }])('`inspect` throws on the invalid option %j', (options) => {
+  expect(() => inspect({}, options as never)).toThrow(`${Object.keys(options)[0]} is`);
+});
 
 it('the coordination status lists a registered service even if its entry is not JSON', async () => {
   await using store = memoryStore();

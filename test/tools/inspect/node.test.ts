@@ -159,8 +159,8 @@ it('shows the disk space available to this process for each journal', async () =
   expect(await disks.status()).toEqual([...'abc'].map((directory) => ({ directory, bytes: 90, freeBytes: 30 })));
 });
 
-/** The invalid transport makes the call fail right after host validation, so no DNS lookup happens. */
-const checkHost = (host: string) => openInspection({ part }, { host, transport: 5 as never });
+/** The invalid `payloads` makes the call fail right after host validation, so no DNS lookup happens. */
+const checkHost = (host: string) => openInspection({ part }, { host, payloads: 'some' as never });
 
 it.each(['localhost.example.com', 'localhost-2', '127.example.com', '127.0.0.1.example.com', '127.0.0.256'])(
   'requires a token for %s, which only resembles a loopback address',
@@ -169,7 +169,7 @@ it.each(['localhost.example.com', 'localhost-2', '127.example.com', '127.0.0.1.e
 
 it.each(['localhost', 'localhost.', 'localhost.localdomain', 'localhost6', '127.0.0.255', '127.1', '::1'])(
   'requires no token for the loopback host %s',
-  (host) => expect(checkHost(host)).rejects.toMatchObject({ option: 'transport' }),
+  (host) => expect(checkHost(host)).rejects.toMatchObject({ option: 'payloads' }),
 );
 
 it('counts disk space in fragments if their size differs from the block size', async () => {

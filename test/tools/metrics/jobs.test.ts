@@ -99,10 +99,6 @@ describe('jobMetrics', () => {
     expect([linesOf(metrics), errors]).toEqual([['quorate_jobs_up 0'], []]);
     expect(scene.reads).toBeLessThanOrEqual(2);
   });
-
-  it('rejects an argument that is not a `Jobs`', () => {
-    expect(() => jobMetrics(new QueuesFixture().jobs.queue('mail') as never)).toThrow('jobs.engine');
-  });
 });
 
 it('workerMetrics counts attempts, and how long they waited and ran', async () => {

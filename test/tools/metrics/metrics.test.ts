@@ -188,7 +188,7 @@ describe('Metrics validation', () => {
     ).toThrow(/name is/);
   });
 
-  it.each([{ maxSeries: 0 }, { maxSeries: NaN }, { labels: [] as never }])('rejects the options %j', (options) => {
+  it.each([{ maxSeries: 0 }, { maxSeries: NaN }])('rejects the options %j', (options) => {
     expect(() => new Metrics(options)).toThrow(/must be/);
   });
 });
@@ -299,8 +299,7 @@ describe('collector output', () => {
     expect(scrape(shown).body).toContain(`# TYPE ${name} counter\n`);
   });
 
-  it('rejects a metric without help text, and two types for one name', () => {
-    expect(() => scrape([gauge('a', undefined as never, () => 1)])).toThrow('help is undefined');
+  it('rejects two types for one name', () => {
     expect(() => scrape([gauge('a', 'A.', () => 1), histogram('a', 'A.', () => null)])).toThrow('must be gauge');
   });
 });

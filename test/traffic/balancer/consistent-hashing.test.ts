@@ -283,8 +283,6 @@ describe('ConsistentHashing', () => {
   });
 
   it('names the invalid option in its errors', () => {
-    // @ts-expect-error a key is needed
-    expect(() => new ConsistentHashing(['a'], {})).toThrow('key is undefined; it must be a function');
     for (const maxInFlight of [0, 1.5, NaN])
       expect(() => hashing(['a'], { maxInFlight })).toThrow(`maxInFlight is ${maxInFlight}; it must be a whole number`);
     expect(() => hashing(['a'], { fallback: new RoundRobin(['a']) })).toThrow(

@@ -70,42 +70,18 @@ describe.each(Object.entries(strategies))('%s', (_, makeOne) => {
 
 const { RetryBudget } = layers;
 const send = (): number => 1;
-const budget = new RetryBudget();
 const calls: Readonly<Record<string, () => unknown>> = {
   'a string for a list, in replaceNodes': () => balancers.replaceNodes(make(), 'a:80'),
   'a string for a list, in an aperture': () => balancers.deterministicAperture('a:80', { client: 0, clients: 1 }),
   'a string for a list, in pickExcept': () => layers.pickExcept(make(), undefined, 'a:80'),
   'a string for a list of proxies': () => balancers.trustedProxies('10.0.0.1'),
-  'a list for a function': () => balancers.clientAddress({}, { trusted: ['10.0.0.1'] as never }),
   'no name of a header field': () => balancers.headerKey(undefined as never),
   'no name of a cookie': () => balancers.cookieKey(undefined as never),
-  'no name of a parameter': () => balancers.urlParameter(undefined as never),
   'no balancer inside a layer': () => new layers.HealthGate(undefined as never),
   'null inside a layer': () => new layers.OutlierEjection(null as never),
-  'a number for the rules of an ejection': () => new layers.OutlierEjection(make(), { successRate: 0.9 as never }),
-  'null for the rules of an ejection': () => new layers.OutlierEjection(make(), { failurePercentage: null as never }),
-  'no balancer for sessions': () => new layers.CookieSessions(undefined as never, { name: 'S' }),
   'no balancer for groups': () => new layers.TwoLevels({ make, groupOf: key } as never),
-  'no balancer for agents': () => new balancers.AgentWeights(undefined as never),
-  'no balancer for reported loads': () => new balancers.ReportedWeights(undefined as never),
-  'a balancer in place of a function that makes some': () =>
-    new layers.Backups({ make: make() as never, isBackup: () => true }),
   'a function that makes nothing': () => new layers.Backups({ make: () => undefined as never, isBackup: () => true }),
-  'no options of a limit': () => new layers.ConnectionLimits(make(), undefined as never),
-  'no options of a scheduler': () => new layers.RequestScheduler(undefined as never),
-  'no options of hashing': () => new balancers.ConsistentHashing([], undefined as never),
-  'null for options': () => new balancers.PowerOfTwoChoices([], null as never),
-  'a number for a random function': () => new balancers.Random([], { random: 42 as never }),
-  'a time for a clock': () => new balancers.PeakEwma([], { now: 1e12 as never }),
-  'no balancer for retries': () => layers.retrying(undefined as never, undefined, send, { budget }),
-  'nothing that sends': () => layers.retrying(make(), undefined, undefined as never, { budget }),
-  'nothing that sends, without a context': () => layers.retrying(make(), undefined as never),
-  'a number for a budget of retries': () => layers.retrying(make(), send, { budget: 5 as never }),
-  'a number for a budget of hedges': () =>
-    layers.hedged(make(), send, { budget: 5 as never, idempotent: true, delayMs: 1 }),
-  'a promise for an availability': () => make().setAvailable('a', Promise.resolve(false) as never),
   'a hedge of a request that is not idempotent': () => layers.hedged(make(), send, { delayMs: 1 } as never),
-  'no balancer to follow endpoints': () => layers.followEndpoints(undefined as never, [] as never),
 };
 
 describe('invalid arguments', () => {

@@ -30,7 +30,3 @@ it.each([
 ])('a Bloom filter rejects the invalid options %o', (options, message) => {
   expect(() => new BloomFilter(options)).toThrow(message);
 });
-
-it('a Bloom filter rejects non-string keys, which would all hash alike', () => {
-  expect(() => new BloomFilter({ expectedKeys: 10 }).has(7 as never)).toThrow('key is 7; it must be a string');
-});

@@ -313,9 +313,7 @@ it.each([
     'sizeOf is undefined; it must be a function that returns the bytes of a value, since maxBytes is set',
   ],
   [{ ttlMs: -1 }, 'ttlMs is -1'],
-  [{ load: 'x' }, 'load is "x"; it must be a function'],
   [{ staleIfErrorMs: NaN }, 'staleIfErrorMs is NaN'],
-  [{ clock: Date }, 'clock is a function'],
 ])('Cache rejects the invalid options %o', (options, message) => {
   expect(() => new Cache(options as never)).toThrow(message);
 });

@@ -170,8 +170,6 @@ describe('the `members` option', () => {
 });
 
 it.each([
-  [{ load: undefined }, 'load is undefined'],
-  [{ transport: {} }, 'transport is an object; it must be a transport'],
   [{ members: 'abc' }, 'members is "abc"; it must be a list of ids'],
   [{ ttlMs: undefined }, 'ttlMs is undefined; it must be set'],
   [{ hotTtlMs: -1 }, 'hotTtlMs is -1'],

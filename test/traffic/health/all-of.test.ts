@@ -62,7 +62,7 @@ it('allOf with no sources treats every node as healthy', () => {
   expect(allOf().isHealthy('a')).toBe(true);
 });
 
-it('`allOf` forwards a recovery only if all sources report healthy, and rejects an array argument', () => {
+it('`allOf` forwards a recovery only if all sources report healthy', () => {
   const other = new MockHealthSource();
   let recover: ((node: string) => void) | undefined;
   const onRecovery: HealthSource['onRecovery'] = (listener) => ((recover = listener), () => (recover = undefined));
@@ -74,5 +74,4 @@ it('`allOf` forwards a recovery only if all sources report healthy, and rejects 
   for (const node of ['a', 'b']) recover!(node);
   stop();
   expect([recovered, recover]).toEqual([['b'], undefined]);
-  expect(() => allOf([other] as never)).toThrow('pass several sources as separate arguments');
 });

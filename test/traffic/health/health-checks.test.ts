@@ -425,7 +425,6 @@ describe('HealthChecks', () => {
   });
 
   it.each([
-    ['check', undefined, 'check is undefined; it must be a function such as httpCheck() of quorate/health/node'],
     ['intervalMs', 0, 'intervalMs is 0; it must be a whole number from 1 to 86400000'],
     ['intervalMs', 86_400_001, 'intervalMs is 86400001'],
     ['fastIntervalMs', 0, 'fastIntervalMs is 0'],

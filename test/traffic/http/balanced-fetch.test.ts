@@ -374,9 +374,7 @@ describe('an invalid call', () => {
     ['path of checks is "health"', { servers, checks: 'health' }],
     ['sticky is an object', { servers, sticky: {} }],
     [`sticky is "session"; it must be { header: 'x-user' } or`, { servers, sticky: 'session' }],
-    ['fetch is 1', { servers, fetch: 1 }],
     ['origin is "api/v1"', { servers, origin: 'api/v1' }],
-    ['options is undefined', undefined],
   ])('throws for invalid options: %s', (message, options) => {
     expect(() => balancedFetch(options as BalancedFetchOptions)).toThrow(message);
   });

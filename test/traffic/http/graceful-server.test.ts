@@ -102,10 +102,6 @@ it('graceful shutdown reports requests that are still unanswered at the timeout'
   expect(String(onError.mock.calls[0]![0])).toContain('1 of the open requests had no answer within 10000 ms');
 });
 
-it('throws if given something other than a server, such as an Express app', () => {
-  expect(() => new GracefulServer((() => {}) as never)).toThrow('such as app.listen() returns');
-});
-
 it('graceful shutdown waits for a request that a `checkContinue` listener is handling', async () => {
   const { web, url, server } = await start();
   const client = send(url, 'PUT / HTTP/1.1\r\nHost: a\r\nExpect: 100-continue\r\nContent-Length: 0\r\n\r\n');

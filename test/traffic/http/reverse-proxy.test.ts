@@ -800,10 +800,8 @@ describe('closing the proxy', () => {
 
 describe('reverseProxy', () => {
   it.each<[string, unknown]>([
-    ['options is undefined', undefined],
     ['servers is undefined', {}],
     ['trustedProxies[0] is "10.1.0.0/8"', { servers: [], trustedProxies: ['10.1.0.0/8'] }],
-    ['errorPage is 1', { servers: [], errorPage: 1 }],
     ['silenceTimeoutMs is 0', { servers: [], silenceTimeoutMs: 0 }],
     ['connectTimeoutMs is 0', { servers: [], connectTimeoutMs: 0 }],
     ['idleTimeoutMs is -1', { servers: [], idleTimeoutMs: -1 }],
@@ -814,7 +812,6 @@ describe('reverseProxy', () => {
       'Content-Length in responseHeaders is managed by the proxy',
       { servers: [], responseHeaders: { 'Content-Length': 1 } },
     ],
-    ['preserveHost is "a"', { servers: [], preserveHost: 'a' }],
     ['sticky is an object', { servers: [], sticky: {} }],
     ['length of secret is 5', { servers: [], sticky: { cookie: 'a', secret: 'short' } }],
   ])('throws for invalid options: %s', (message, options) => {

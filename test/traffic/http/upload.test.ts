@@ -40,7 +40,10 @@ describe('an upload', () => {
 describe('a body that a parser has read', () => {
   function restore(left: object, fields: Record<string, string>) {
     const headers = new Headers(fields);
-    return [Buffer.from(restoreBody(left as IncomingMessage, headers)).toString(), Object.fromEntries(headers)];
+    return [
+      Buffer.from(restoreBody(left as IncomingMessage, headers, processWarner)).toString(),
+      Object.fromEntries(headers),
+    ];
   }
 
   it('is sent without Content-Encoding if the parser decompressed it', () => {

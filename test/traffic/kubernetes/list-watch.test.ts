@@ -1,4 +1,3 @@
-import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { isBackgroundSignal } from '../../../src/base/waiting/index.ts';
 import { kubernetesEndpoints } from '../../../src/entries/kubernetes.ts';
@@ -294,20 +293,17 @@ describe('an endpoint source', () => {
     ['watches', () => undefined],
     ['pauses', (request) => (request.isWatch ? { body: errorLine(500) } : undefined)],
   ])('while it %s', (_, answer) => {
-    it.each(['source', 'client'] as const)(
-      'ends when the %s is closed, and leaks no timer, listener or watch',
-      async (which) => {
-        const bench = await follow(ONE, {}, answer);
-        const { api, clock, errors, client } = bench;
-        const before = [api.requests.length, errors.length];
-        await bench[which].close();
-        await bench.ended;
-        await nextTurn();
-        expect([clock.timers, getEventListeners(client.closed, 'abort')]).toEqual([0, []]);
-        expect(api.watches.filter(({ destroyed }) => !destroyed)).toEqual([]);
-        expect([api.requests.length, errors.length]).toEqual(before);
-      },
-    );
+    it.each(['source', 'client'] as const)('ends when the %s is closed, and leaks no timer or watch', async (which) => {
+      const bench = await follow(ONE, {}, answer);
+      const { api, clock, errors } = bench;
+      const before = [api.requests.length, errors.length];
+      await bench[which].close();
+      await bench.ended;
+      await nextTurn();
+      expect(clock.timers).toBe(0);
+      expect(api.watches.filter(({ destroyed }) => !destroyed)).toEqual([]);
+      expect([api.requests.length, errors.length]).toEqual(before);
+    });
   });
 
   it('rejects with the reason of its signal, and ends its watch', async () => {

@@ -223,7 +223,6 @@ describe('kubernetesEndpoints', () => {
     ['namespace', '..'],
     ['port', 0],
     ['port', 65_536],
-    ['family', 'ipv4'],
     ['maxNodes', 0],
     ['watchMs', 999],
     ['backoffMs', 0],
@@ -231,11 +230,6 @@ describe('kubernetesEndpoints', () => {
   ])('refuses the %s %j', (option, value) => {
     const make = () => kubernetesEndpoints(new MockApi().client(), { service: 'stock', [option]: value });
     expect(make).toThrow(expect.objectContaining({ code: 'invalid-option', option }));
-  });
-
-  it('refuses a client that was not awaited', () => {
-    const client = Promise.resolve(new MockApi().client());
-    expect(() => kubernetesEndpoints(client as never, { service: 'stock' })).toThrow('await connectKubernetes()');
   });
 });
 

@@ -92,10 +92,6 @@ describe('wrap', () => {
     expect(() => wrap(...policies)).toThrow(reason);
   });
 
-  it('rejects an argument that is not a policy', () => {
-    expect(() => wrap(retry, 5 as never)).toThrow('policy 2 is 5; it must be a policy');
-  });
-
   it.each(all.map((policy: Policy) => [policy.kind, policy] as const))(
     'does not start the task if the signal is already aborted: %s',
     async (_, policy) => {

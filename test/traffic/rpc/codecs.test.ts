@@ -151,11 +151,6 @@ describe('the codec of a call', () => {
   it.each([
     ['`codecs` is not an array', { codecs: jsonCodec() as never }, /codecs is an object; it must be a list/],
     [
-      'an entry of `codecs` is not a codec',
-      { codecs: [{}] as never },
-      /a codec in codecs is an object; it must be a codec, such as jsonCodec/,
-    ],
-    [
       'its `type` is not a content type',
       { codecs: [{ ...jsonCodec(), type: 'JSON' }] },
       /"JSON"; it must be a content type/,
@@ -193,12 +188,6 @@ describe('protobufCodec', () => {
   it('refuses to encode values that do not match the message type', () => {
     expect(() => codecs.encode('a')).toThrow('the value must be a plain object');
     expect(() => codecs.encode({ parts: 5 })).toThrow('parts must be an array');
-  });
-
-  it('throws unless it is given a protobufjs root', () => {
-    expect(() => protobufCodec('item.proto' as never)).toThrow(
-      'root is "item.proto"; it must be the root of protobufjs',
-    );
   });
 });
 

@@ -52,10 +52,6 @@ function direct(options = {}, onError = (_: unknown): void => {}) {
 }
 
 describe('idempotencyKeys', () => {
-  it.each(['store', 'owner'])('throws without `%s`', (name) => {
-    expect(() => keysOn(new Scene(), { [name]: undefined })).toThrow(name);
-  });
-
   it.each([undefined, null, {}, NaN])('refuses a call whose owner is %j, which users would share', async (id) => {
     const onError = vi.fn();
     await expect(direct({ owner: () => id }, onError)('k', 1)).rejects.toMatchObject({

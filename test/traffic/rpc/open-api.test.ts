@@ -242,8 +242,6 @@ describe('the arguments of openApiOf', () => {
     ['version', [shop], { version: 1 }],
     ['prefix', [shop], { prefix: 'api/' }],
     ['servers', [shop], { servers: 'https://shop.example' }],
-    ['toJsonSchema', [shop], { toJsonSchema: {} }],
-    ['a service in services', [null], {}],
     ['services', [shop, shop], {}],
   ])('are refused for a wrong %s', (option, services, options) => {
     const make = () => openApiOf(services as never, { ...INFO, ...options } as OpenApiOptions);

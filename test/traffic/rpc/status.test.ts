@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { processWarner } from '../../../src/base/core/report.ts';
 import { codePoint } from '../../support/code-point.ts';
 import { ERRORS } from '../../../src/base/core/error-table.ts';
 import { isDefiniteRefusal, withUnknownOutcome } from '../../../src/base/core/outcome.ts';
@@ -137,13 +138,13 @@ describe('gRPC headers', () => {
   });
 
   it('metadata cannot override protocol headers', () => {
-    expect(withMetadata({ 'grpc-status': '5' }, { 'grpc-status': '0', te: 'x' }, () => {})).toEqual({
+    expect(withMetadata({ 'grpc-status': '5' }, { 'grpc-status': '0', te: 'x' }, processWarner)).toEqual({
       'grpc-status': '5',
     });
   });
 
   it('a numeric metadata value is sent as a string, as in rpcClient', () => {
-    expect(withMetadata({}, { count: 5 as never }, () => {})).toEqual({ count: '5' });
+    expect(withMetadata({}, { count: 5 as never }, processWarner)).toEqual({ count: '5' });
   });
 });
 

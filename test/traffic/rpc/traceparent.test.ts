@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { processWarner } from '../../../src/base/core/report.ts';
 import { propagateMetadata, type Metadata } from '../../../src/traffic/rpc/metadata.ts';
 import {
   formatTraceparent,
@@ -52,7 +53,7 @@ describe('tracestate', () => {
   /** Returns the tracestate that `tracing` keeps, and the tracestate that is propagated without `tracing`. */
   const kept = (metadata: Metadata): unknown[] => {
     const onward: Metadata = {};
-    propagateMetadata(metadata, onward, () => {});
+    propagateMetadata(metadata, onward, processWarner);
     extractParent(metadata);
     return [metadata.tracestate, onward.tracestate];
   };
@@ -88,7 +89,7 @@ describe('tracestate', () => {
 
 it('a call with its own traceparent inherits neither traceparent nor tracestate', () => {
   const own = { traceparent: `00-${ids}-00` };
-  propagateMetadata({ traceparent: `00-${ids}-01`, tracestate: 'a=1' }, own, () => {});
+  propagateMetadata({ traceparent: `00-${ids}-01`, tracestate: 'a=1' }, own, processWarner);
   expect(own).toEqual({ traceparent: `00-${ids}-00` });
 });
 

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { formatAddress, parseAddress } from '../../../base/core/address.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions, checkOptions } from '../../../base/core/options.ts';
 import { canonicalIp } from '../../../base/id/ip.ts';
 import type { Balancer } from '../../balancer/balancer.ts';
 import { checkEmpty } from '../../balancer/checks.ts';
@@ -160,7 +160,8 @@ function createChecks({
   proxyProtocol,
 }: TcpProxyOptions): HealthChecksOptions | IsHealthyOptions | undefined {
   if (checks === false) return undefined;
-  const checkSettings = checks === true ? {} : checks;
+  const checkSettings =
+    checks === true ? {} : checkOptions('checks', checks, 'true, or an object with options of HealthChecks');
   const header = proxyProtocol ? formatProxyHeader(proxyProtocol) : undefined;
   if (checkSettings.isHealthy !== undefined) return { ...checkSettings, isHealthy: checkSettings.isHealthy };
   return { ...checkSettings, check: checkSettings.check ?? connectCheck(createTargetResolver(undefined), header) };

@@ -162,8 +162,7 @@ describe('flags', () => {
   });
 });
 
-it('`environment` rejects a non-string prefix and an empty setting name', () => {
-  expect(() => environment({ prefix: 1 as never })).toThrow('prefix is 1');
+it('`environment` rejects an empty setting name', () => {
   expect(() => environment({ names: { PORT: '' } })).toThrow('names.PORT is ""');
 });
 

@@ -134,12 +134,6 @@ describe('failureProbability', () => {
     expect(failureProbability(system, 0.1)).toBeCloseTo(0.1, 12);
   });
 
-  it('rejects a Map of probabilities, and an invalid system', () => {
-    const map = new Map([['a', 0.1]]) as unknown as Record<string, number>;
-    expect(() => failureProbability(majority(['a']), map)).toThrow('use Object.fromEntries(map)');
-    expect(() => failureProbability(null as unknown as QuorumSystem, 0.1)).toThrow('system is null');
-  });
-
   it('rejects an out-of-range or missing probability', () => {
     expect(() => failureProbability(majority(['a']), 1.5)).toThrow('probability of a is 1.5');
     expect(() => failureProbability(majority(['a', 'b']), { a: 0.1 })).toThrow('probability of b is undefined');

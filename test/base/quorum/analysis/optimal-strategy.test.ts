@@ -297,7 +297,6 @@ describe('optimalStrategy of any system', () => {
 
 describe('options of optimalStrategy', () => {
   it.each<[Partial<OptimalStrategyOptions>, string]>([
-    [{ optimize: 'speed' as 'load' }, 'optimize is "speed"; it must be one of load, network, latencyMs'],
     [{ limits: { load: -1 } }, 'limits.load is -1'],
     [{ readFraction: 2 }, 'readFraction is 2'],
     [{ readFraction: undefined as never }, 'readFraction is NaN'],

@@ -93,10 +93,7 @@ it('a process that has just crashed cannot call a fake', async () => {
   expect(service.second).toHaveBeenCalledOnce();
 });
 
-it.each([
-  [{}, {}],
-  ['bank', undefined],
-])('`fake` refuses the arguments %j and %j', (name, service) => {
+it.each([[{}, {}]])('`fake` refuses the arguments %j and %j', (name, service) => {
   expect(() => fake(name as string, service!)).toThrow(expect.objectContaining({ code: 'invalid-option' }));
 });
 

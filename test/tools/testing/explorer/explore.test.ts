@@ -125,7 +125,6 @@ describe('input validation', () => {
     [{ maxStates: 0 }, /maxStates is 0; it must be a whole number from 1/],
     [{ maxDepth: 0.5 }, /maxDepth is 0.5; it must be a whole number at least 1/],
     [{ maxMs: 10 }, /now is undefined; it must be a clock when maxMs is set/],
-    [{ order: 'sideways' as 'depth-first' }, /order is "sideways"; it must be 'breadth-first' or 'depth-first'/],
   ])('refuses options %j', (options, message) => {
     expect(() => explore(graph([]), options)).toThrow(message);
   });

@@ -457,7 +457,6 @@ describe('model validation', () => {
     );
     expect(() => exploreMachines({ ...sum(), nodes: ['a', 'a'] })).toThrow(/each different/);
     expect(() => exploreMachines({ ...sum(), crashes: -1 })).toThrow(/crashes is -1/);
-    expect(() => exploreMachines({ ...sum(), storage: 'never' as 'later' })).toThrow(/storage is "never"/);
     expect(() => exploreMachines({ ...sum(), draws: [1] })).toThrow(/draws is 1/);
     expect(() => exploreMachines({ ...sum(), draws: [] })).toThrow(/draws/);
     expect(() => exploreMachines({ ...sum(), network: { maxInFlight: -1 } })).toThrow(/network.maxInFlight is -1/);

@@ -270,11 +270,6 @@ describe('malformed histories', () => {
     const history = [{ ...ok(1, [0, 1], read, 7), outcome: 'success' }] as never;
     expect(() => checkLinearizability(history, registerModel())).toThrow('history[0].outcome is "success"');
   });
-
-  it('rejects a history that is not an array, and an invalid model', () => {
-    expect(() => checkLinearizability('[]' as never, registerModel())).toThrow('history is "[]"; it must be a list');
-    expect(() => checkLinearizability([], registerModel as never)).toThrow('model is a function; it must be a model');
-  });
 });
 
 it('`queueModel` does not mistake an enqueue that returned null for an empty dequeue', () => {

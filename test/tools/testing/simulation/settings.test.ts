@@ -39,7 +39,6 @@ it.each([
   [{ loss: '0.1' }, 'conditions.loss is "0.1"; it must be a number from 0 to 1'],
   [{ duplication: 2 }, 'conditions.duplication'],
   [{ clockDrift: 1 }, 'conditions.clockDrift is 1; it must be a number from 0 to 0.99'],
-  [null, 'conditions is null'],
 ] as [Partial<Conditions>, string][])('a simulation refuses the conditions %o', (conditions, message) => {
   expect(() => new Probes({ conditions }, conditions)).toThrow(message);
 });

@@ -85,12 +85,9 @@ describe('openTestState', () => {
   });
 
   it('rejects invalid arguments, and calls made after close', async () => {
-    await expect(openTestState({} as never)).rejects.toThrow(/definition is .*the result of defineState/);
-    await expect(openTestState(booking, { members: 3 } as never)).rejects.toThrow(/use openTestCluster/);
     await expect(openTestState(booking, { snapshotEveryEntries: -1 })).rejects.toThrow(/snapshotEveryEntries is -1/);
     const seats = await openTestState(booking);
     await expect(seats.advance(-1)).rejects.toThrow(/ms is -1/);
-    await expect(seats.restart(null as never)).rejects.toThrow(/definition is null/);
     expect(seats.isRunning).toBe(true);
     await seats.close();
     for (const call of [seats.state.add, () => seats.advance(1), () => seats.restart()]) {

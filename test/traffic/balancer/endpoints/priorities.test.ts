@@ -45,7 +45,7 @@ describe("an RPC client's server list", () => {
   async function setUp(options: { balancer?: Balancer } = {}) {
     const clock = new VirtualClock();
     const errors: unknown[] = [];
-    const { balancer } = checkClientOptions(options, {});
+    const { balancer } = checkClientOptions(options);
     const addresses = { check: (_: string, name: unknown) => name as string, replace() {} };
     const onError = (error: unknown): void => void errors.push(error);
     const list = new RpcServerList({ ...options, servers: withStandby(), onError }, addresses, balancer, clock);

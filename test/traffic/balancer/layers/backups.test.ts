@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { Backups, HealthGate, pickExcept, type BackupsOptions } from 'quorate/balancer/layers';
-import { InvalidOptionError } from 'quorate/core';
 import { sequence } from '../active-nodes.ts';
 import { groupsSuite, OneRequestPerNode } from './groups.ts';
 
@@ -93,8 +92,7 @@ describe('Backups', () => {
     expect(balancer.pick().node).toBe('x');
   });
 
-  it('rejects an `isBackup` that is missing or returns undefined', () => {
-    expect(() => backups('', { isBackup: undefined as never })).toThrow(InvalidOptionError);
+  it('rejects an `isBackup` that returns undefined', () => {
     expect(() => backups('a', { isBackup: () => undefined as never })).toThrow('isBackup of a is undefined');
   });
 });

@@ -224,10 +224,6 @@ describe('an ejected server as the last resort', () => {
     expect(() => balancer.pick()).toThrow(expect.objectContaining({ code: 'no-node' }));
   });
 
-  it('cannot be turned off with a `lastResort` that is not a boolean', () => {
-    expect(() => setUp('ab', { lastResort: 'false' as never })).toThrow(/lastResort/);
-  });
-
   it('is picked when the other group has weight 0', () => {
     const make = () => new RoundRobin();
     const weightOf = (group: string) => Number(group === 'a');

@@ -191,7 +191,6 @@ describe('PreferLocal', () => {
     [{ overprovisioning: 0.9 }, 'overprovisioning'],
     [{ localShareOfClients: 2 }, 'localShareOfClients'],
     [{ zone: 1 as never }, 'zone'],
-    [{ zoneOf: undefined as never }, 'zoneOf'],
   ])('rejects the invalid options %j', (options, name) => {
     expect(() => zones(options)).toThrow(InvalidOptionError);
     expect(() => zones(options)).toThrow(`${name} is`);

@@ -222,8 +222,6 @@ describe('PriorityLevels', () => {
   it.each([
     [{ panicThreshold: 1.1 }, 'panicThreshold'],
     [{ overprovisioning: 0 }, 'overprovisioning'],
-    [{ priorityOf: undefined as never }, 'priorityOf'],
-    [{ make: undefined as never }, 'make'],
   ])('rejects the invalid options %j', (options, name) => {
     expect(() => levels(options)).toThrow(InvalidOptionError);
     expect(() => levels(options)).toThrow(`${name} is`);

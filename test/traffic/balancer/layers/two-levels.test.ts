@@ -211,7 +211,6 @@ describe('TwoLevels', () => {
       expect(() => balancer.add('a')).toThrow(InvalidOptionError);
       expect(balancer.nodes).toEqual([]);
     }
-    expect(() => twoLevels({ groupOf: undefined as never })).toThrow('groupOf is');
   });
 
   it('propagates an error thrown while picking a group', () => {

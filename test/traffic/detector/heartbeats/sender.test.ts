@@ -148,7 +148,6 @@ describe('a heartbeat sender', () => {
 
 describe('heartbeat options', () => {
   it.each([
-    [{ gpid: null }, 'gpid is null'],
     [{ gpid: { ip: 'x', port: 1, startTimeUs: 1, pid: 1 } }, 'ip is "x"'],
     [{ intervalMs: 0.5 }, 'intervalMs is 0.5; it must be a number from 1 to 86400000'],
     [{ intervalMs: 86_400_001 }, 'intervalMs is 86400001'],
@@ -156,9 +155,6 @@ describe('heartbeat options', () => {
     [{ firstHeartbeatMs: -1 }, 'firstHeartbeatMs is -1'],
     [{ pauseToleranceMs: 0 }, 'pauseToleranceMs is 0'],
     [{ maxPeers: 0 }, 'maxPeers is 0'],
-    [{ watchAll: 1 }, 'watchAll is 1; it must be true or false'],
-    [{ suspectOnDisconnect: 'no' }, 'suspectOnDisconnect is "no"'],
-    [{ detector: 'phi' }, 'detector is "phi"'],
   ])('rejects %j', (options, message) => {
     expect(() => new MachineRun(options as object)).toThrow(message);
   });

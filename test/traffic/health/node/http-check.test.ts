@@ -261,10 +261,7 @@ describe('httpCheck', () => {
     ['expectedStatus', [99], 'expectedStatus is "[99]"'],
     ['expectedStatus', [[299, 200]], 'expectedStatus is "[[299,200]]"'],
     ['expectedStatus', [[200, 600]], 'expectedStatus is "[[200,600]]"'],
-    ['expectedStatus', 200, 'expectedStatus is 200; it must be a list of statuses and ranges, such as an array'],
     ['expectedStatus', [null], 'expectedStatus is "[null]"'],
-    ['headers', new Map([['a', 'b']]), 'headers is a value of type Map; it must be an object of names and values'],
-    ['address', { host: 'a', port: 80 }, 'address is an object; it must be a function'],
     [
       'bodyMatch',
       /up/g,

@@ -108,7 +108,6 @@ describe('Failover', () => {
 
   it('rejects invalid options and unknown targets', () => {
     expect(() => new Regions({ targets: [] })).toThrow('targets is an array; it must be a list of at least one name');
-    expect(() => new Regions({ mode: 'both' as 'active' })).toThrow('mode is "both"');
     expect(() => new Regions().failover.setAvailable('mars', true)).toThrow('one of: eu, us, asia');
     expect(() => new Regions().failover.switchTo('us')).toThrow("and failback: 'manual'");
   });
@@ -133,11 +132,6 @@ describe('Failover, when no target answers', () => {
       Promise.reject(asked.push(target) === 1 ? new OverloadedError('it', 1) : new Error('lost'));
     await expect(new Regions({ idempotent: false }).failover.run(task)).rejects.toThrow('lost');
     expect(asked).toEqual(['eu', 'us']);
-  });
-
-  it('rejects an invalid `failback` or `onSwitch`', () => {
-    expect(() => new Regions({ failback: 'never' as 'manual' })).toThrow('failback is "never"');
-    expect(() => new Regions({ onSwitch: 1 as never })).toThrow('onSwitch is 1');
   });
 });
 

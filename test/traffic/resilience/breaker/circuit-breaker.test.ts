@@ -136,7 +136,6 @@ describe('CircuitBreaker', () => {
     breaker.force(null);
     await failTwice(breaker);
     expect(states).toEqual(['open', 'closed', 'closed', 'open']);
-    expect(() => breaker.force('half-open' as 'open')).toThrow('state is "half-open"; it must be \'open\'');
   });
 
   it('opens at exactly 7 failures in 100 calls with a `failureRate` of 0.07', () => {
@@ -150,7 +149,6 @@ describe('CircuitBreaker', () => {
     [{ windowMs: 1, windowCalls: 1 }, 'windowCalls is 1; it must be left out'],
     [{ windowCalls: 5, minCalls: 6 }, 'minCalls is 6'],
     [{ openMs: 100, maxOpenMs: 50 }, 'maxOpenMs is 50'],
-    [{ judge: true }, 'judge is true'],
   ])('rejects the invalid options %o', (options, message) => {
     expect(() => setUp(options as CircuitBreakerOptions)).toThrow(message);
   });

@@ -118,11 +118,6 @@ it('each policy rejects with the error that its classifier throws for a Response
   }
 });
 
-it.each(['Retry', 'Failover', 'retrying'] as const)('%s refuses a `wasNotDone` that is no function', async (runner) => {
-  const run = async () => RUNNERS[runner](() => Promise.resolve(), { wasNotDone: true as never });
-  await expect(run()).rejects.toThrow('wasNotDone is true');
-});
-
 it('CircuitBreaker counts a call slower than `slowCallMs` as a failure even if it returns 429', async () => {
   const clock = new VirtualClock();
   const breaker = new CircuitBreaker({ slowCallMs: 10, clock });

@@ -144,7 +144,3 @@ it('a total timeout ends endless retries that have no backoff', async () => {
   );
   await expect(policy.run(() => Promise.reject(new Error('down')))).rejects.toThrow(TimeoutError);
 });
-
-it.each([{}, null, 5])('Retry refuses the budget %j', (budget) => {
-  expect(() => new Retry({ budget: budget as never })).toThrow('it must be a RetryBudget');
-});

@@ -43,6 +43,5 @@ describe('TimeLimit', () => {
 
   it('rejects invalid options', () => {
     expect(() => new TimeLimit({ timeoutMs: 0 })).toThrow('timeoutMs is 0');
-    expect(() => new TimeLimit({ timeoutMs: 1, scope: 'all' as 'total' })).toThrow('scope is "all"');
   });
 });

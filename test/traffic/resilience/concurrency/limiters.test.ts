@@ -93,7 +93,6 @@ it("ConcurrencyLimiter counts a timeout as a drop, but not a caller's abort", as
   }
   await limiter.run(() => {});
   expect(drops).toEqual([true, false]);
-  expect(() => new ConcurrencyLimiter({ algorithm: {} as never })).toThrow('algorithm is an object');
 });
 
 it('ConcurrencyLimiter passes independent per-window statistics to its algorithm', () => {

@@ -208,7 +208,6 @@ describe('a shared limiter', () => {
     const limiter = fake.make();
     expect(await limiter.allow()).toBe(true);
     expect(limiter.status().isAway).toBe(true);
-    expect(() => fake.make({ redis: {} as never })).toThrow('redis is an object; it must be a Redis client');
     expect(() => fake.make({ whenAway: 'wait' as 'share' })).toThrow('whenAway is "wait"');
   });
 

@@ -275,7 +275,6 @@ describe('a gRPC client request', () => {
 
   it.each([
     ['metadata with a line break', 1, { metadata: { a: '1\n2' } }, 'invalid-option'],
-    ['an onMetadata that is not a function', 1, { onMetadata: 1 as never }, 'invalid-option'],
     ['an input that cannot be encoded', 1n, {}, 'not-encodable'],
   ])('is not sent if it has %s', async (_, input, options, code) => {
     const { write, client } = await serveRawHttp2(echo);

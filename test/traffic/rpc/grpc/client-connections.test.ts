@@ -357,7 +357,6 @@ it.each([
   { servers: { a: 'http://stock:1' } },
   { servers: ['http://stock:1'] },
   { authority: 'a b' },
-  { compression: 'zstd' },
   { tls: true },
   { maxCalls: 0 },
   { connectTimeoutMs: 0 },

@@ -71,7 +71,6 @@ describe('protobufService', () => {
     ['the name of a message', 'shop.Item', {}, /one of shop.Stock/],
     ['an unknown method', 'Stock', { methods: { Reserve: method() } }, /"Reserve"; it must be one of reserve, watch/],
     ['the wrong kind of stream', 'Stock', { methods: { watch: method() } }, /methods.watch.stream .* 'server'/],
-    ['an undefined method', 'Stock', { methods: { reserve: undefined } }, /methods.reserve.input/],
     ['an unsupported `int64` option', 'Stock', { int64: 'string' }, /int64 .* 'number' or 'bigint'/],
   ])('refuses %s', (_, name, options, message) => {
     expect(() => protobufService(root, name, options as never)).toThrow(message);

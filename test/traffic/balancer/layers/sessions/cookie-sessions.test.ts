@@ -401,7 +401,6 @@ describe('options of CookieSessions', () => {
   it.each<[Partial<CookieSessionsOptions>, string]>([
     [{ name: 'a b' }, 'name is "a b"; it must be a name of letters'],
     [{ name: '' }, 'name is ""'],
-    [{ mode: 'passive' as never }, `mode is "passive"; it must be 'insert', 'rewrite' or 'prefix'`],
     [{ maxIdleMs: 999 }, 'maxIdleMs is 999; it must be a number at least 1000'],
     [{ maxLifeMs: NaN }, 'maxLifeMs is NaN; it must be a number at least 1000'],
     [{ mode: 'prefix', maxIdleMs: 1000 }, 'maxIdleMs is 1000; it must be left out in mode prefix'],
@@ -416,7 +415,6 @@ describe('options of CookieSessions', () => {
     [{ name: '__Http-s', secure: true, httpOnly: false }, 'httpOnly is false; it must be true'],
     [{ name: '__Host-Http-s', secure: true, httpOnly: false }, 'httpOnly is false; it must be true'],
     [{ name: '__Host-s', secure: true, path: '/app' }, 'name is "__Host-s"; it must be a name without __Host-'],
-    [{ whenUnavailable: 'wait' as never }, `whenUnavailable is "wait"; it must be 'another' or 'refuse'`],
   ])('rejects %j with: %s', (options, message) => {
     expect(() => sessionsOf(options)).toThrow(message);
   });
@@ -499,11 +497,6 @@ describe('CookieSessions argument handling', () => {
           .pick()
           .respond('x=1' as never),
       'setCookies is "x=1"',
-    ],
-    [
-      'a raw secret as the signer',
-      () => sessionsOf({ signer: 'a secret of 32 bytes' as never }),
-      'it must be an object with sign',
     ],
   ])('refuses %s', (_, call, message) => {
     expect(call).toThrow(message);

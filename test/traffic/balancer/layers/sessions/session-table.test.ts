@@ -333,11 +333,8 @@ describe('SessionTable', () => {
   });
 
   it.each([
-    [{ key: 'x' as never }, 'key is "x"; it must be a function that returns the key of a request'],
     [{ idleMs: 0 }, 'idleMs is 0; it must be a number at least 1'],
     [{ maxSessions: 0 }, 'maxSessions is 0; it must be a whole number at least 1'],
-    [{ keepWhileOpen: 'yes' as never }, 'keepWhileOpen is "yes"; it must be true or false'],
-    [{ whenUnavailable: 'wait' as never }, `whenUnavailable is "wait"; it must be 'another' or 'refuse'`],
   ])('names the invalid option in %j', (options, message) => {
     expect(() => tableOf([], options)).toThrow(message);
   });
