@@ -473,8 +473,8 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'a checkpoint has changes that were made after the call',
     suite: 'test/services/coordination/recipes/tasks-attempts.test.ts',
     file: 'services/coordination/recipes/tasks/task.ts',
-    find: "JSON.parse(toJson('checkpoint',",
-    replace: "((_: string) => value)(toJson('checkpoint',",
+    find: "copyAsStored('checkpoint', value, false)",
+    replace: "(copyAsStored('checkpoint', value, false), value)",
   },
   {
     name: 'a new leader with the same name is not reported',
