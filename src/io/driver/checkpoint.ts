@@ -2,13 +2,10 @@
  * Helpers for writing and reading checkpoints. A checkpoint is a snapshot that replaces the older records of one group,
  * which is one of the logs that share a journal.
  */
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { QuorateError } from '../../base/core/errors.ts';
 import type { CheckpointOptions, CheckpointPiece, Journal } from '../../base/core/journal.ts';
 import { checkWrite } from './check-methods.ts';
-
-/** For each journal and group, a promise that resolves when all checkpoints started so far have ended. */
-const pendingCheckpoints = /* @__PURE__ */ sharedWeakMap<Journal, Map<string, Promise<void>>>('pendingCheckpoints');
+import { journalStateOf } from './journal-state.ts';
 
 /** Calls `Journal.checkpoint`, and records the call so that a node can wait for it. @group Inner */
 export function checkpoint(
@@ -17,7 +14,7 @@ export function checkpoint(
   chunks: AsyncIterable<Uint8Array>,
   options: CheckpointOptions,
 ): Promise<void> {
-  const groups = pendingCheckpoints.getOrInsertComputed(journal, () => new Map());
+  const groups = journalStateOf(journal).pendingCheckpoints;
   const stored = checkWrite('checkpoint', journal.checkpoint(group, chunks, options));
   const ended = Promise.allSettled([groups.get(group), stored]).then(() => {
     if (groups.get(group) === ended) groups.delete(group);
@@ -32,7 +29,7 @@ export function checkpoint(
  * closed node may still truncate the log, so the next node must wait before it reads the log.
  */
 export function pendingCheckpoint(journal: Journal, group: string): Promise<void> | undefined {
-  return pendingCheckpoints.get(journal)?.get(group);
+  return journalStateOf(journal).pendingCheckpoints.get(group);
 }
 
 /** How many bytes of a checkpoint are read from the journal and processed in one turn of the event loop. */

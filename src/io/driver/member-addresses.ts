@@ -2,12 +2,12 @@
  * Passes the addresses of cluster members to a transport. Several groups (clusters) can share a transport, so an
  * address is removed only when no group needs it.
  */
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import type { ListedMember } from '../../base/core/members.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { PeerStatus, Transport } from '../../base/core/transport.ts';
 import type { Member } from './members.ts';
+import { transportStateOf } from './transport-state.ts';
 
 /** The state shared by all groups that use one transport. */
 interface SharedState {
@@ -17,26 +17,31 @@ interface SharedState {
   readonly managedAddresses: Map<NodeId, string>;
 }
 
-const transports = /* @__PURE__ */ sharedWeakMap<Transport, SharedState>('member-addresses.transports');
+declare module './transport-state.ts' {
+  interface TransportState {
+    memberAddresses?: SharedState;
+    addressRedirect?: AddressRedirect;
+    /** All groups with fixed members share this instance, so that opening and closing nodes leaks no memory. */
+    fixedAddresses?: MemberAddresses;
+  }
+}
 
 /**
  * Maps the member addresses stored in a log to the addresses to dial. A member with the address `null` is not dialed.
  */
 export type AddressRedirect = (stored: readonly Member[]) => readonly Member[];
 
-const redirects = /* @__PURE__ */ sharedWeakMap<Transport, AddressRedirect>('member-addresses.redirects');
-
 /**
  * Overrides the member addresses stored in the log, for all nodes on this transport. Call it before a node opens, or a
  * node whose log was copied from another cluster would dial that cluster's members.
  */
 export function setRedirect(transport: Transport, redirect: AddressRedirect): void {
-  redirects.set(transport, redirect);
+  transportStateOf(transport).addressRedirect = redirect;
 }
 
 /** Applies the transport's address overrides. The resulting addresses are dialed and advertised to clients. */
 export function applyRedirect(transport: Transport, stored: readonly Member[]): readonly Member[] {
-  return redirects.get(transport)?.(stored) ?? stored;
+  return transportStateOf(transport).addressRedirect?.(stored) ?? stored;
 }
 
 /** Matches a name that is also an address: `host:port`, or a URL. */
@@ -50,10 +55,7 @@ export class MemberAddresses {
 
   constructor(transport: Transport) {
     this.#transport = transport;
-    this.#shared = transports.getOrInsertComputed(transport, () => ({
-      groups: new Set(),
-      managedAddresses: new Map(),
-    }));
+    this.#shared = transportStateOf(transport).memberAddresses ??= { groups: new Set(), managedAddresses: new Map() };
     this.#shared.groups.add(this);
   }
 
@@ -116,11 +118,8 @@ export class MemberAddresses {
   }
 }
 
-/** A transport's groups with fixed members share one instance, so that opening and closing nodes leaks no memory. */
-const fixedMemberAddresses = /* @__PURE__ */ sharedWeakMap<Transport, MemberAddresses>('fixedMemberAddresses');
-
 function fixedAddressesOf(transport: Transport): MemberAddresses {
-  return fixedMemberAddresses.getOrInsertComputed(transport, () => new MemberAddresses(transport));
+  return (transportStateOf(transport).fixedAddresses ??= new MemberAddresses(transport));
 }
 
 /** Gives a transport the addresses of a fixed set of members: see {@link MemberAddresses.add}. */

@@ -1,15 +1,13 @@
-import { sharedWeakMap } from '../../base/core/copies.ts';
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import type { Journal, JournalRecord } from '../../base/core/journal.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
 import { isSealed } from '../../base/core/sealed.ts';
 import { pendingCheckpoint } from './checkpoint.ts';
-
-const replayedSizes = /* @__PURE__ */ sharedWeakMap<Journal, Map<string, number>>('replayedSizes');
+import { journalStateOf } from './journal-state.ts';
 
 /** The total size of the records in the last replay of a group. */
 export function replayedBytes(journal: Journal, group: string): number {
-  return replayedSizes.get(journal)?.get(group) ?? 0;
+  return journalStateOf(journal).replayedBytes.get(group) ?? 0;
 }
 
 /**
@@ -35,7 +33,7 @@ export async function replayGroup(
     }
   }
   if (bytes === replayedBytes(journal, group)) return; // a new group needs no map entry
-  replayedSizes.getOrInsert(journal, new Map()).set(group, bytes);
+  journalStateOf(journal).replayedBytes.set(group, bytes);
 }
 
 /** Checks that `for await` can read what a user's journal has returned. */

@@ -5,7 +5,6 @@ import { checkStateMachine } from '../../io/driver/check-methods.ts';
 import { newIdentity } from '../../io/driver/group.ts';
 import type { Member } from '../../io/driver/members.ts';
 import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../io/driver/node-options.ts';
-import { routeWrapperWarnings } from './snapshot-contract.ts';
 import type { AnyStateMachine, StateMachine } from './state-machine.ts';
 
 /**
@@ -89,7 +88,6 @@ export function resolveLogNodeOptions<Result>(
   const node = resolveNodeOptions(options, protocol, true);
   const { stateMachine } = options;
   checkStateMachine(stateMachine);
-  routeWrapperWarnings(stateMachine, options);
   const durationRange = { min: 1, integer: false };
   const upToOneHour = { ...durationRange, max: 3_600_000 };
   const electionTimeoutMs = checkNumber(

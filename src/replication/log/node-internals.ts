@@ -1,4 +1,4 @@
-import { sharedSymbol } from '../../base/core/copies.ts';
+import { INTERNALS } from '../../base/core/copies.ts';
 import type { ClusterId } from './cluster-id.ts';
 import type { MemberProblem } from './problems.ts';
 
@@ -29,12 +29,7 @@ interface NodeInternals {
   readonly failureListeners: (() => void)[];
 }
 
-/**
- * The property key of a node's internals. As a property, they are also reachable through a copy or a proxy of the node.
- */
-export const INTERNALS: unique symbol = /* @__PURE__ */ sharedSymbol('node-internals') as never;
-
-/** Returns a node's internals, and creates them on first use. */
+/** Returns a node's internals, and creates them on first use. A copy or a proxy of the node has the same ones. */
 export function internalsOf(node: object): NodeInternals {
   const internals = (node as { readonly [INTERNALS]?: NodeInternals })[INTERNALS] ?? { failureListeners: [] };
   Reflect.set(node, INTERNALS, internals); // does not throw for a frozen custom node

@@ -5,10 +5,17 @@
 import { messagePackCodec } from '../../base/codec/messagepack.ts';
 import { checkBytes } from '../../base/core/bytes.ts';
 import type { Codec } from '../../base/core/codec.ts';
+import { INTERNALS } from '../../base/core/copies.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
-import { warnOnce } from '../../base/core/report.ts';
+import { processWarner } from '../../base/core/report.ts';
 import { checkStateMachine } from '../../io/driver/check-methods.ts';
-import { iteratorOf, registerWrapper, restoreWhole, takeSnapshot, type Chunks } from '../log/snapshot-contract.ts';
+import {
+  iteratorOf,
+  restoreWhole,
+  takeSnapshot,
+  type Chunks,
+  type WrapperInternals,
+} from '../log/snapshot-contract.ts';
 import {
   applyTo,
   runCheckCommand,
@@ -170,7 +177,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   readonly #warnsOfMalformed: boolean;
   readonly #idleTime = new IdleTime();
   readonly #order = new CommandOrder();
-  #warnOnce = warnOnce;
+  #warner = processWarner;
   #table = new SessionTable();
   #isFork = false;
   /** Delegates to the wrapped state machine, if that has this method. */
@@ -184,14 +191,18 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#minResultBytes = traits.minResultBytes;
     this.#warnsOfMalformed = traits.warnsOfMalformed ?? false;
     if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
-    registerWrapper(this, {
-      inner: machine,
-      setWarner: (nodeWarner) => (this.#warnOnce = nodeWarner),
-      setProposer: (node) => {
+  }
+
+  /** @internal */
+  get [INTERNALS](): WrapperInternals {
+    return {
+      inner: this.#machine,
+      attach: (node, warner) => {
+        this.#warner = warner;
         this.#idleTime.propose = (command) => node.propose(command);
         node.on('leader', () => this.proposalsLost());
       },
-    });
+    };
   }
 
   /**
@@ -335,7 +346,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
         table.upgradeRules(command.rules);
         return command.payload === null ? DONE : addToBatch(batch, { index, data: command.payload }, null);
       case undefined:
-        if (this.#warnsOfMalformed) this.#warnOnce(NOT_APPLIED_WARNING, 'malformed', () => NOT_APPLIED_WARNING);
+        if (this.#warnsOfMalformed) this.#warner.warnOnce('malformed', NOT_APPLIED_WARNING);
         return refused('malformed');
     }
   }

@@ -1,7 +1,7 @@
 /** Sealing a value validates it as plain data, and makes a deep-frozen copy that a replicated state can store. */
 import { NotEncodableError } from '../../base/codec/encode-error.ts';
 import { isBytes } from '../../base/core/bytes.ts';
-import { shared } from '../../base/core/copies.ts';
+import { sharedSymbol } from '../../base/core/copies.ts';
 import { isPlain } from '../../base/core/is-plain.ts';
 
 /** The nesting limit of the codec. */
@@ -13,16 +13,13 @@ const MAX_DEPTH = 64;
  */
 const MAX_LOSSLESS_KEY_LENGTH = 50;
 
-/**
- * Sealed objects that contain byte arrays. `null` until the first such object, so that most programs skip the lookup.
- */
-const sealedWithBytes = /* @__PURE__ */ shared<{ objects: WeakSet<object> | null }>('sealedWithBytes', {
-  objects: null,
-});
-/**
- * Counts the byte arrays copied so far. `seal` compares it before and after a copy to learn whether the value has any.
- */
-let byteArrayCount = 0;
+/** Marks a sealed value that contains byte arrays at any depth. Users get only copies of it, which have no mark. */
+const HAS_BYTES = /* @__PURE__ */ sharedSymbol('hasBytes');
+
+/** The state of one copy. */
+interface Copying {
+  hasBytes: boolean;
+}
 
 /**
  * Returns a deep-frozen copy of a value, for storage in a state. The copy survives encoding unchanged, so a member
@@ -32,25 +29,20 @@ let byteArrayCount = 0;
  * @throws NotEncodableError for what is not plain data
  */
 export function seal<V>(value: V): V {
-  const before = byteArrayCount;
-  const sealed = sealPart(value, '', MAX_DEPTH) as V;
-  if (byteArrayCount !== before && !isBytes(sealed)) (sealedWithBytes.objects ??= new WeakSet()).add(sealed as object);
-  return sealed;
+  return sealPart(value, '', MAX_DEPTH, { hasBytes: false }) as V;
 }
 
 /** Whether a sealed value has bytes, which cannot be frozen. */
 export function hasBytes(value: unknown): value is object {
-  return (
-    typeof value === 'object' && value !== null && (isBytes(value) || sealedWithBytes.objects?.has(value) === true)
-  );
+  return typeof value === 'object' && value !== null && (isBytes(value) || HAS_BYTES in value);
 }
 
 /** Copies a sealed value, including its byte arrays. */
 export function copySealed<V>(value: V): V {
-  return sealPart(value, '', MAX_DEPTH) as V;
+  return sealPart(value, '', MAX_DEPTH, null) as V;
 }
 
-function sealPart(value: unknown, path: string, depthLeft: number): unknown {
+function sealPart(value: unknown, path: string, depthLeft: number, copying: Copying | null): unknown {
   switch (typeof value) {
     case 'string':
       return value.toWellFormed();
@@ -62,8 +54,12 @@ function sealPart(value: unknown, path: string, depthLeft: number): unknown {
     case 'object':
       if (value === null) return value;
       if (depthLeft === 0) throw new NotEncodableError(path, 'is nested too deep, or holds itself');
-      if (!isBytes(value)) return Object.freeze(sealObject(value, path, depthLeft - 1));
-      byteArrayCount++;
+      if (!isBytes(value)) {
+        const sealed = sealObject(value, path, depthLeft - 1, copying);
+        if (copying?.hasBytes && depthLeft === MAX_DEPTH) Object.defineProperty(sealed, HAS_BYTES, { value: true });
+        return Object.freeze(sealed);
+      }
+      if (copying) copying.hasBytes = true;
       return new Uint8Array(value);
     case 'undefined':
       throw new NotEncodableError(path, 'is undefined; store null, or delete the key');
@@ -72,8 +68,8 @@ function sealPart(value: unknown, path: string, depthLeft: number): unknown {
   }
 }
 
-function sealObject(value: object, path: string, depthLeft: number): object {
-  if (Array.isArray(value)) return sealArray(value, path, depthLeft);
+function sealObject(value: object, path: string, depthLeft: number, copying: Copying | null): object {
+  if (Array.isArray(value)) return sealArray(value, path, depthLeft, copying);
   if (!isPlain(value)) throw notPlainError(value, path);
   const sealed: Record<string, unknown> = {};
   for (const name of Object.keys(value)) {
@@ -82,7 +78,7 @@ function sealObject(value: object, path: string, depthLeft: number): object {
     if (name === '__proto__') throw new NotEncodableError(partPath, 'is a key that is not allowed');
     const key = name.length > MAX_LOSSLESS_KEY_LENGTH ? name.toWellFormed() : name;
     // Undefined fields are omitted, as in the codec.
-    if (part !== undefined) sealed[key] = sealPart(part, partPath, depthLeft);
+    if (part !== undefined) sealed[key] = sealPart(part, partPath, depthLeft, copying);
   }
   return sealed;
 }
@@ -91,13 +87,13 @@ function sealObject(value: object, path: string, depthLeft: number): object {
  * Copies an array. Builds no error path for strings and integers, since that would cost more than the copy. The result
  * is preallocated, because V8 reserves 17 slots on the first `push` to an empty array.
  */
-function sealArray(value: readonly unknown[], path: string, depthLeft: number): unknown[] {
+function sealArray(value: readonly unknown[], path: string, depthLeft: number, copying: Copying | null): unknown[] {
   const sealed = new Array<unknown>(value.length);
   for (let at = 0; at < value.length; at++) {
     const part = value[at];
     if (typeof part === 'string') sealed[at] = part.toWellFormed();
     else if (Number.isInteger(part)) sealed[at] = (part as number) + 0;
-    else sealed[at] = sealPart(part, `${path}[${at}]`, depthLeft);
+    else sealed[at] = sealPart(part, `${path}[${at}]`, depthLeft, copying);
   }
   return sealed;
 }

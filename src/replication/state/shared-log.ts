@@ -1,6 +1,7 @@
 import { joinBytes } from '../../base/core/bytes.ts';
+import { INTERNALS } from '../../base/core/copies.ts';
 import { QuorateError } from '../../base/core/errors.ts';
-import { INTERNALS, internalsOf } from '../log/node-internals.ts';
+import { internalsOf } from '../log/node-internals.ts';
 import type { CommittedCommand, StateMachine } from '../log/state-machine.ts';
 import { encodeCount, SnapshotReader } from '../sessions/snapshot-reader.ts';
 import type { CommandAnswer } from './call-result.ts';

@@ -1,7 +1,7 @@
 /** Lets tools discover which replication groups run on a transport. */
 import type { Clock } from '../../../base/core/clock.ts';
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import type { Transport } from '../../../base/core/transport.ts';
+import { transportStateOf } from '../../../io/driver/transport-state.ts';
 import { ChannelRequests } from '../../../io/requests/request.ts';
 
 /** The components ("parts") of this package that keep a replicated state. `state` is a user-defined state. */
@@ -24,19 +24,24 @@ interface Listing {
   readonly requests: ChannelRequests | null;
 }
 
-const listings = /* @__PURE__ */ sharedWeakMap<Transport, Listing>('groups.listings');
+declare module '../../../io/driver/transport-state.ts' {
+  interface TransportState {
+    groupListing?: Listing | undefined;
+  }
+}
 
 /**
  * Advertises a replication group on a transport, so that the command-line tool can discover it. Returns a function that
  * withdraws it.
  */
 export function announceGroup(transport: Transport, group: PartGroup, clock: Clock): () => void {
-  const listing = listings.getOrInsertComputed(transport, () => openListing(transport, clock));
+  const state = transportStateOf(transport);
+  const listing = (state.groupListing ??= openListing(transport, clock));
   listing.groups.add(group);
   return () => {
     listing.groups.delete(group);
     if (listing.groups.size > 0) return;
-    listings.delete(transport);
+    state.groupListing = undefined;
     void listing.requests?.close();
   };
 }

@@ -4,7 +4,7 @@ import { stat } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { readTextFile } from '../../../base/config/node/text-file.ts';
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { sharedWeakMap } from '../../../base/core/copies.ts';
+import { INTERNALS } from '../../../base/core/copies.ts';
 import { normalizePem } from '../../../base/core/pem.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { warn, type LogOptions } from '../../../base/core/report.ts';
@@ -97,18 +97,21 @@ function checkContents(contents: Contents): void {
     throw new Error(`the certificate is valid only from ${validFrom} to ${validTo}`);
 }
 
-const origins = /* @__PURE__ */ sharedWeakMap<TlsOptions, TlsFiles>('tls-files.origins');
+/** TLS options that were read from files. */
+type TlsFromFiles = TlsOptions & { readonly [INTERNALS]?: { readonly files: TlsFiles } };
 
 /** Records the files that TLS options were read from, for {@link reloadingTls}. */
 export function fromFiles(tls: TlsOptions, files: TlsFiles): TlsOptions {
-  origins.set(tls, files);
-  return tls;
+  return Object.defineProperty(tls, INTERNALS, { value: { files } });
 }
 
 /** Renews the transport's certificates until it closes, if they came from files. */
-export function reloadingTls(transport: TcpTransport, options: Options & { readonly tls?: TlsOptions }): TcpTransport {
+export function reloadingTls(
+  transport: TcpTransport,
+  options: Options & { readonly tls?: TlsFromFiles },
+): TcpTransport {
   const { tls } = options;
-  const files = tls && origins.get(tls);
+  const files = tls?.[INTERNALS]?.files;
   if (tls === undefined || files === undefined) return transport;
   const { stop } = new TlsReloader(files, (contents) => transport.renewTls({ ...tls, ...contents }), options);
   const close = transport.close.bind(transport);

@@ -5,14 +5,14 @@
 import type { IncomingMessage, Server } from 'node:http';
 import type { Server as SecureServer } from 'node:https';
 import type { Duplex } from 'node:stream';
-import { sharedWeakMap } from '../../../../base/core/copies.ts';
+import { sharedSymbol } from '../../../../base/core/copies.ts';
 import { QuorateError } from '../../../../base/core/errors.ts';
 
 /** Accepts or refuses a WebSocket upgrade request. */
 export type UpgradeHandler = (request: IncomingMessage, head: Buffer) => void;
 
-/** The user-supplied servers, shared by all transports in this process. */
-const sharedServers = /* @__PURE__ */ sharedWeakMap<Server | SecureServer, SharedServer>('sharedServers');
+/** The key of a server's {@link SharedServer}, which all transports on that server use. */
+const SHARED_SERVER: unique symbol = /* @__PURE__ */ sharedSymbol('sharedServer') as never;
 
 /**
  * Routes the upgrade requests for one path of a user's server to `handler`. Requests for unregistered paths are left to
@@ -22,8 +22,10 @@ const sharedServers = /* @__PURE__ */ sharedWeakMap<Server | SecureServer, Share
  * @throws QuorateError with code `address-in-use` if another transport has that path
  */
 export function handleUpgrades(server: Server | SecureServer, path: string, handler: UpgradeHandler): () => void {
-  const sharedServer = sharedServers.getOrInsertComputed(server, () => new SharedServer(server));
-  return sharedServer.add(path, handler);
+  const owner: typeof server & { readonly [SHARED_SERVER]?: SharedServer } = server;
+  if (!Object.hasOwn(server, SHARED_SERVER))
+    Object.defineProperty(server, SHARED_SERVER, { value: new SharedServer(server) });
+  return owner[SHARED_SERVER]!.add(path, handler);
 }
 
 /** The hook with which a server decides whether to upgrade a request. `@types/node` declares it only as an option. */
