@@ -2,6 +2,8 @@
 export type WarningCode =
   | 'ambiguous-setting'
   | 'conflict'
+  | 'connection-refused'
+  | 'dial-failed'
   | 'foreign-position'
   | 'function-failed'
   | 'heartbeat-dropped'

@@ -1,10 +1,9 @@
 import type { Clock } from '../../base/core/clock.ts';
 import type { Journal } from '../../base/core/journal.ts';
 import type { FixedMembers } from '../../base/core/members.ts';
-import { resolveLogOption, resolveOnError, type ReportOptions } from '../../base/core/report.ts';
+import { resolveLogOption, resolveOnError, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { systemClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
-import { checkMethods } from './check-methods.ts';
 import { checkGroup } from './group.ts';
 import { checkMembers, type Member } from './members.ts';
 
@@ -37,8 +36,6 @@ export function resolveNodeOptions(
   canJoin = false,
 ): Required<NodeOptions> & { readonly members: readonly Member[] } {
   const { transport, journal, group = protocol, members = {} } = options;
-  checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
-  checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
   checkGroup(group);
   return {
     transport,
@@ -47,6 +44,18 @@ export function resolveNodeOptions(
     group,
     members: checkMembers(members, transport.id, transport, canJoin),
   };
+}
+
+/** The reporter of a node, and the options that it passes on to other public parts. */
+export interface Reporting extends ReportOptions {
+  /** @internal */
+  readonly reporter: Reporter;
+}
+
+/** Creates the reporter of a node. @throws InvalidOptionError */
+export function resolveReporting(options: ReportOptions & { readonly clock?: Clock | undefined }): Reporting {
+  const reporting = checkReporting(options);
+  return { ...reporting, reporter: new Reporter({ ...reporting, clock: options.clock }) };
 }
 
 /** Returns the options `onError` and `log`, if set. @throws InvalidOptionError */

@@ -1,6 +1,6 @@
 import { QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { checksumOf } from './group.ts';
 
 /** Compares an option that defines the quorums with a checksum on messages and records. */
@@ -50,7 +50,7 @@ export class OptionGuard {
   constructor(node: GuardedNode, ...checks: readonly OptionCheck[]) {
     this.#id = node.transport.id;
     this.#checks = checks;
-    this.#report = reporter(node, 'a peer has other options');
+    this.#report = new Reporter(node).failures('a peer has other options');
   }
 
   /** Returns a copy of a message or record with the checksums. */

@@ -1,6 +1,6 @@
 import { joinBytes } from '../../base/core/bytes.ts';
 import type { Journal, JournalRecord } from '../../base/core/journal.ts';
-import { reporter, type Report } from '../../base/core/report.ts';
+import { type Report, Reporter } from '../../base/core/report.ts';
 import { encodeBlock } from './blocks.ts';
 import { checkpoint } from './checkpoint.ts';
 import { isExpectedError } from './node-events.ts';
@@ -55,7 +55,7 @@ export class RecordCheckpoints {
   constructor(options: RecordCheckpointsOptions) {
     this.#options = options;
     this.#bytesSinceCheckpoint = replayedBytes(options.journal, options.group);
-    this.#report = options.report ?? reporter({}, 'a checkpoint of the journal failed');
+    this.#report = options.report ?? new Reporter({}).failures('a checkpoint of the journal failed');
   }
 
   /** Starts a checkpoint when due. Call this after the records were applied to the state and passed to the journal. */

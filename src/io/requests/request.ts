@@ -10,10 +10,10 @@ import { ClosedError, OverloadedError, QuorateError, TimeoutError } from '../../
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { isCount } from '../../base/core/parsing.ts';
-import { reporter, createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
+import { type LogOptions, Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { trySend, type Channel, type DropReason } from '../../base/core/transport.ts';
-import { checkSignal, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.ts';
+import { checkSignal, Deadlines, holdProcess, onAbort, Lifetime } from '../../base/waiting/index.ts';
 import { checkCallOptions } from './call-options.ts';
 import { LateRequests, type RequestHooks } from './late-requests.ts';
 import { SelfConnection } from './loopback.ts';
@@ -213,7 +213,7 @@ export class ChannelRequests implements Requests {
   readonly #pending = new NumberMap<PendingRequest>();
   readonly #late = new LateRequests();
   readonly #deadlines: Deadlines<PendingRequest>;
-  readonly #warnOnce: WarnOnce;
+  readonly #reporter: Reporter<[RequestContext]>;
   /** How many pending requests keep the process alive. */
   #keepAliveCount = 0;
   #isInBackground = false;
@@ -222,7 +222,7 @@ export class ChannelRequests implements Requests {
   #lastId = 0;
   #lateReplies = 0;
   #malformed = 0;
-  #closed = false;
+  readonly #lifetime = new Lifetime('the channel for requests');
 
   constructor(channel: Channel, options: RequestsOptions) {
     const clock = options.clock ?? systemClock;
@@ -235,15 +235,15 @@ export class ChannelRequests implements Requests {
     this.timeoutMs = checkNumber('timeoutMs', timeoutMs, { min: 1, integer: false });
     this.#maxPending = checkNumber('maxPending', maxPending, { min: 1 });
     this.#incarnation = Math.floor(random() * 2 ** 32) + Math.floor(random() * 2 ** 20) * 2 ** 32;
+    this.#reporter = new Reporter(options);
     const logFields = ({ from }: RequestContext) => ({ channel: channel.name, from });
-    this.#server = new RequestServer(handler && checkHandler(handler), {
+    this.#server = new RequestServer(handler, {
       channel: channel.name,
       maxServing,
-      onError: reporter(options, 'a request handler failed', logFields),
+      onError: this.#reporter.failures('a request handler failed', logFields),
       maxServingPerPeer,
       send: (to, envelope) => this.#send(to, addClusterId(envelope, this.servedCluster?.reportedId())),
     });
-    this.#warnOnce = createWarnOnce(options);
     this.#deadlines = new Deadlines({
       clock,
       count: () => this.#pending.size,
@@ -251,7 +251,7 @@ export class ChannelRequests implements Requests {
       expire: (pending) => this.#expire(pending),
     });
     this.#self = new SelfConnection(channel, clock, {
-      receive: (message) => void (this.#closed || this.#receive(this.ownId!, message)),
+      receive: (message) => void (this.#lifetime.isClosed || this.#receive(this.ownId!, message)),
       isWaiting: () => this.#pending.values().some(({ to }) => to === this.ownId),
       lost: () => this.#onPeerChange(this.ownId!, false),
     });
@@ -282,7 +282,7 @@ export class ChannelRequests implements Requests {
   }
 
   request(to: NodeId, body: unknown, options: RequestOptions = NO_OPTIONS, hooks?: RequestHooks): Promise<unknown> {
-    if (options !== NO_OPTIONS) checkCallOptions('request', options, 'signal timeoutMs', this.#warnOnce);
+    if (options !== NO_OPTIONS) checkCallOptions('request', options, 'signal timeoutMs', this.#reporter);
     if (traced.request?.hasSubscribers !== true) return this.#request(to, body, options, hooks);
     const context: TracedRequest = { channel: this.#channel.name, to };
     return trace(traced.request, context, () => this.#request(to, body, options, hooks, context));
@@ -307,7 +307,7 @@ export class ChannelRequests implements Requests {
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? this.timeoutMs, { min: 1, integer: false });
     const signal = checkSignal(options.signal);
     checkNodeId('to', to);
-    if (this.#closed) throw new ClosedError('the channel for requests');
+    this.#lifetime.requireOpen();
     if (this.#pending.size >= this.#maxPending) throw new OverloadedError('pending requests', this.#maxPending);
     const id = ++this.#lastId;
     const envelope = addClusterId(
@@ -325,7 +325,7 @@ export class ChannelRequests implements Requests {
   }
 
   #send(to: NodeId, envelope: object): DropReason | null {
-    if (this.#closed) return 'closed';
+    if (this.#lifetime.isClosed) return 'closed';
     return to === this.ownId ? this.#self.send(envelope) : trySend(this.#channel, to, envelope);
   }
 
@@ -345,7 +345,7 @@ export class ChannelRequests implements Requests {
   }
 
   serve(handler: RequestHandler): void {
-    this.#server.handler = checkHandler(handler);
+    this.#server.handler = handler;
   }
 
   status(): RequestsStatus {
@@ -356,9 +356,9 @@ export class ChannelRequests implements Requests {
   }
 
   async close(): Promise<void> {
-    if (this.#closed) return;
+    if (this.#lifetime.isClosed) return;
     this.#server.close();
-    this.#closed = true;
+    void this.#lifetime.close();
     this.#stopListening();
     this.#deadlines.close();
     for (const listener of this.onClose) listener();
@@ -462,8 +462,4 @@ export class ChannelRequests implements Requests {
     if (hooks?.trackLate === undefined) cancel();
     else hooks.trackLate(this.#late.add(to, id, cancel));
   }
-}
-
-function checkHandler(handler: RequestHandler): RequestHandler {
-  return handler;
 }

@@ -3,8 +3,7 @@
  * and at most one checkpoint.
  */
 import { checkBytes, copyBytes, joinBytes } from '../../base/core/bytes.ts';
-import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../base/core/errors.ts';
 import type {
   CheckpointOptions,
   CheckpointPiece,
@@ -15,7 +14,7 @@ import type {
   ReplayOptions,
 } from '../../base/core/journal.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
-import { checkSignal } from '../../base/waiting/index.ts';
+import { checkSignal, Lifetime } from '../../base/waiting/index.ts';
 import { checkCheckpoint, checkCheckpointRead, checkRead, checkRecords, checkReplay } from './check-records.ts';
 
 interface MemoryCheckpoint {
@@ -49,11 +48,6 @@ interface MemoryGroup {
  * again. Only one open journal at a time should use it.
  */
 export class MemoryStore {
-  /** @internal */
-  static get classId(): symbol {
-    return sharedSymbol('MemoryStore');
-  }
-
   /** How many records were ever appended. @internal */
   end = 0;
   /** @internal */
@@ -88,23 +82,22 @@ export interface MemoryJournalOptions {
  */
 export class MemoryJournal implements Journal {
   readonly #store: MemoryStore;
-  #closed = false;
+  readonly #lifetime = new Lifetime('The journal');
 
   constructor(options: MemoryJournalOptions = {}) {
     checkOptionKeys('MemoryJournal', options, 'store');
     this.#store = options.store ?? new MemoryStore();
-    if (!isInstance(this.#store, MemoryStore)) throw new InvalidOptionError('store', this.#store, 'a MemoryStore');
     for (const group of this.#store.groups.values()) group.checkpointing = false;
   }
 
   async append(records: readonly JournalRecord[]): Promise<void> {
-    this.#checkOpen();
+    this.#lifetime.requireOpen();
     checkRecords(records, (group) => this.#store.group(group));
     for (const { group, index, data } of records) this.#add({ group, index, data });
   }
 
   async read(group: string, from: number, to: number, options: ReadOptions = {}): Promise<JournalRecord[]> {
-    this.#checkOpen();
+    this.#lifetime.requireOpen();
     const { maxBytes } = checkRead(group, from, to, options);
     const entries = this.#store.groups.get(group)?.entries ?? [];
     const first = entries[0]?.record.index ?? 1;
@@ -119,7 +112,7 @@ export class MemoryJournal implements Journal {
   }
 
   async *replay(options: ReplayOptions = {}): AsyncGenerator<ReplayItem, void, void> {
-    this.#checkOpen();
+    this.#lifetime.requireOpen();
     const { group, signal } = checkReplay(options);
     const allGroups = this.#store.groups;
     const names = group === undefined ? [...this.#store.groups.keys()] : [group].filter((name) => allGroups.has(name));
@@ -138,7 +131,7 @@ export class MemoryJournal implements Journal {
   }
 
   async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): Promise<void> {
-    this.#checkOpen();
+    this.#lifetime.requireOpen();
     checkCheckpoint(group, chunks, options);
     const state = this.#store.group(group);
     if (state.checkpointing) {
@@ -151,7 +144,7 @@ export class MemoryJournal implements Journal {
     const next = Math.max(state.next, options.keepFrom);
     state.checkpointing = true;
     try {
-      const data = await collect(chunks, () => this.#checkOpen());
+      const data = await collect(chunks, () => this.#lifetime.requireOpen());
       const { keepFrom, carry } = options;
       const sequence = (state.checkpoint?.sequence ?? 0) + 1;
       const newest = state.entries.at(-1);
@@ -165,7 +158,7 @@ export class MemoryJournal implements Journal {
   }
 
   async readCheckpoint(group: string, offset: number, maxBytes: number): Promise<CheckpointPiece | null> {
-    this.#checkOpen();
+    this.#lifetime.requireOpen();
     checkCheckpointRead(group, offset, maxBytes);
     const checkpoint = this.#store.groups.get(group)?.checkpoint;
     if (checkpoint === undefined) return null;
@@ -175,7 +168,7 @@ export class MemoryJournal implements Journal {
   }
 
   async close(): Promise<void> {
-    this.#closed = true;
+    await this.#lifetime.close();
   }
 
   /** Closes the journal at the end of an `await using` block. */
@@ -194,10 +187,6 @@ export class MemoryJournal implements Journal {
     group.entries.splice(Math.max(0, record.index - first));
     group.entries.push(stored);
     group.next = record.index + 1;
-  }
-
-  #checkOpen(): void {
-    if (this.#closed) throw new ClosedError('The journal');
   }
 }
 

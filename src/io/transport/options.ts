@@ -6,7 +6,7 @@ import { InvalidOptionError, type QuorateError } from '../../base/core/errors.ts
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
 import { checkRecord } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
-import { resolveLogOption, reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { resolveLogOption, reporter, type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import type { Codecs } from './codec-port.ts';
 
 /**
@@ -54,6 +54,7 @@ export type ReportProblem<Problem = QuorateError> = (error: Problem, isExpected:
 
 /** The callbacks through which a transport reports background errors. */
 export interface Reports<Problem = QuorateError> {
+  readonly reporter: Reporter;
   /** Reports local failures, such as a socket that cannot accept connections. */
   readonly report: Report;
   readonly reportProblem: ReportProblem<Problem>;
@@ -63,21 +64,16 @@ export interface Reports<Problem = QuorateError> {
  * Creates a transport's error callbacks. If the user passed a callback for peer problems, it receives all of them.
  * Otherwise expected problems go to `log` at the level `debug`, and the others are reported as failures.
  *
- * @param name - the name of the option that holds the callback
  * @throws InvalidOptionError
  */
-export function checkReports<Problem>(
-  options: ReportOptions,
-  name = '',
-  onProblem?: (error: Problem) => void,
-): Reports<Problem> {
-  const report = reporter(options, 'a transport has a problem');
+export function checkReports<Problem>(options: ReportOptions, onProblem?: (error: Problem) => void): Reports<Problem> {
+  const reporter = new Reporter(options);
+  const report = reporter.failures('a transport has a problem');
   if (onProblem !== undefined && onProblem !== null) {
-    if (typeof onProblem !== 'function') throw new InvalidOptionError(name, onProblem, 'a function, or left out');
-    return { report, reportProblem: (error) => callListeners(() => onProblem(error)) };
+    return { reporter, report, reportProblem: (error) => callListeners(() => onProblem(error)) };
   }
   const log = resolveLogOption(options);
   const logDebug = (error: Problem): void =>
     callListeners(() => log?.('debug', 'a connection failed', { reason: reasonOf(error) }));
-  return { report, reportProblem: (error, isExpected) => (isExpected ? logDebug(error) : report(error)) };
+  return { reporter, report, reportProblem: (error, isExpected) => (isExpected ? logDebug(error) : report(error)) };
 }

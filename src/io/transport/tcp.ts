@@ -1,4 +1,4 @@
-import type { WarnOnce } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { TcpConnector } from './tcp/connector.ts';
 import { checkTcpOptions, type TcpTransportOptions } from './tcp/options.ts';
 import { SecureNode, type SecureTransport } from './tcp/secure-node.ts';
@@ -70,9 +70,12 @@ export function openClusterClientTransport(
   options: Omit<TcpTransportOptions, 'id'> & { readonly listen: null },
 ): TcpTransport {
   const checked = checkTcpOptions(withClientId(options));
-  const warnOnce: WarnOnce = (...warning) => {
-    if (!transport.status().peers.some(({ connected }) => connected)) checked.stream.warnOnce?.(...warning);
+  const warnOnce: Warner['warnOnce'] = (...warning) => {
+    if (!transport.status().peers.some(({ connected }) => connected)) checked.stream.warner?.warnOnce(...warning);
   };
-  const transport = new SecureNode({ ...checked, stream: { ...checked.stream, warnOnce } }, new TcpConnector(checked));
+  const transport = new SecureNode(
+    { ...checked, stream: { ...checked.stream, warner: { warnOnce } } },
+    new TcpConnector(checked),
+  );
   return transport;
 }

@@ -4,13 +4,14 @@ import { callListeners } from '../../base/core/call-listener.ts';
 import type { Clock } from '../../base/core/clock.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { copyData } from '../../base/core/copy-data.ts';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../base/core/errors.ts';
 import type { FixedMembers, ListedMember } from '../../base/core/members.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
-import { resolveOnError, reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { systemClock } from '../../base/core/system.ts';
 import type { Channel, Transport } from '../../base/core/transport.ts';
+import { Lifetime } from '../../base/waiting/index.ts';
 import { ChannelDriver, type NodeStatus } from '../../io/driver/channel-driver.ts';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.ts';
 import { emitFailure } from '../../io/driver/node-events.ts';
@@ -105,7 +106,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
   readonly #maxKept: number;
   /** How many values `send` has accepted. */
   #sentCount = 0;
-  #closed: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('the broadcast');
   /** The sequence numbers of the last consecutive local values that were reported as too large. */
   #tooLarge = { first: 0, last: 0 };
 
@@ -115,19 +116,16 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
    */
   constructor(options: CausalBroadcastOptions) {
     super();
-    const allowed = 'an object with transport and members';
-    const { transport, members, channelName = 'causal-broadcast', clock } = options;
-    this.#report = reporter(checkOptionKeys('CausalBroadcast', options, OPTION_KEYS), 'causal broadcast failed');
-    if (typeof (transport as Partial<typeof transport> | undefined)?.channel !== 'function')
-      throw new InvalidOptionError('transport', transport, 'a transport');
-    const checkedClock = clock ?? systemClock ?? systemClock;
+    const { transport, members, channelName = 'causal-broadcast', clock = systemClock } = options;
+    checkOptionKeys('CausalBroadcast', options, OPTION_KEYS);
+    this.#report = new Reporter(options).failures('causal broadcast failed');
     const memberIds = isMemberSource(members) ? [] : readMembers(members);
     // Sequence numbers start at the current time in microseconds, which also serves as the incarnation number. So a
     // restarted process never reuses a sequence number, unless it sent a million values a second.
-    const state = initialState(transport.id, Math.max(0, Math.floor(checkedClock.wall() * 1000)));
-    this.#clock = checkedClock;
+    const state = initialState(transport.id, Math.max(0, Math.floor(clock.wall() * 1000)));
+    this.#clock = clock;
     this.#id = transport.id;
-    this.#waits = new PeerWaits(checkedClock);
+    this.#waits = new PeerWaits(clock);
     this.#machine = new ChangingGroupMachine(options, state, () => {
       this.#sendWaiting();
       this.#waits.wake();
@@ -136,7 +134,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
     this.#channel = transport.channel(channelName);
     this.#driver = new ChannelDriver({
       machine: this.#machine,
-      clock: checkedClock,
+      clock,
       channel: this.#channel,
       parse: parseMessage,
       store: async () => {}, // the machine persists nothing
@@ -149,11 +147,11 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
         this.#waits.end();
         this.#members.close();
       },
-      failed: () => this.#fail(resolveOnError(options)),
+      failed: () => this.#fail(options.onError),
     });
     this.#members = new MemberList({
       name: 'the broadcast',
-      clock: checkedClock,
+      clock,
       transport,
       reporting: options,
       onChange: (peers) => this.#driver.command({ type: 'members', members: peers }),
@@ -225,7 +223,7 @@ export class CausalBroadcast extends Emitter<CausalBroadcastEvents> {
    * progress, it reports `unreachable`. Closing twice is harmless.
    */
   async close(): Promise<void> {
-    await (this.#closed ??= this.#close());
+    await this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {

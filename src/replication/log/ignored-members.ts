@@ -1,8 +1,9 @@
-import { warn, type LogOptions } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { idsOf, type Member } from '../../io/driver/members.ts';
 
-interface WatchedNode extends LogOptions {
+interface WatchedNode {
+  readonly reporter: Warner;
   readonly transport: Transport;
   /** The value of the `members` option. */
   readonly members: readonly Member[];
@@ -30,7 +31,7 @@ export function watchIgnoredMembers(node: WatchedNode): () => void {
       'the list counts only at the first start. Start each new member on an empty journal with join: true (a bare ' +
       'node: without members), and add it with changeMembers or "quorate cluster add ID=HOST:PORT"';
     ignoredIds = [];
-    warn(node, 'invalid-option', message);
+    node.reporter.warn('invalid-option', message);
   };
   check();
   return check;

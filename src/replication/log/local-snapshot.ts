@@ -6,8 +6,9 @@ import { copyBytes } from '../../base/core/bytes.ts';
 import type { Cancel, Clock } from '../../base/core/clock.ts';
 import { QuorateError } from '../../base/core/errors.ts';
 import { isPromise } from '../../base/core/callback-results.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { systemClock } from '../../base/core/system.ts';
-import { Interruptible, onDeadline, optionalSleep, soon } from '../../base/waiting/index.ts';
+import { Interruptible, onDeadline, optionalSleep, soon, Lifetime } from '../../base/waiting/index.ts';
 import { checkChunk, iteratorOf, type Chunks } from './snapshot-contract.ts';
 import { SnapshotPacer } from './snapshot-pacer.ts';
 
@@ -39,7 +40,7 @@ interface LocalSnapshotOptions {
   readonly stalledMs: number;
   /** Whether commands wait to be applied. */
   readonly hasBacklog: () => boolean;
-  readonly warn: (message: string) => void;
+  readonly warner: Warner;
 }
 
 /** Streams the chunks of one snapshot from the state machine to the journal: directly, or through a bounded buffer. */
@@ -65,7 +66,7 @@ export class LocalSnapshot {
   #noProgressMs = 0;
   #stopWatchdog: Cancel | undefined;
   #blocksInstall = false;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the snapshot');
 
   constructor(index: number, chunks: Chunks, options: LocalSnapshotOptions) {
     this.#options = options;
@@ -79,10 +80,10 @@ export class LocalSnapshot {
    * `close`.
    */
   async copy(): Promise<void> {
-    const { clock, warn } = this.#options;
+    const { clock } = this.#options;
     this.#startWatchdog();
     this.#state = 'copying';
-    for (let yieldedAt = clock.now(); !this.#isClosed;) {
+    for (let yieldedAt = clock.now(); !this.#lifetime.isClosed;) {
       const result = this.#source.next();
       const next = isPromise(result) ? await this.#copier.wait(() => result) : result;
       if (next.done === true) {
@@ -91,7 +92,9 @@ export class LocalSnapshot {
         return this.#signalProgress();
       }
       while (this.#bufferedBytes >= BUFFER_MIB * 2 ** 20) {
-        warn(`a snapshot is larger than ${BUFFER_MIB} MiB, so commands wait while the journal writes it; ${REMEDY}`);
+        this.#warn(
+          `a snapshot is larger than ${BUFFER_MIB} MiB, so commands wait while the journal writes it; ${REMEDY}`,
+        );
         await this.#copier.wait(() => this.#waitForProgress());
       }
       this.#buffer.push(copyBytes(checkChunk(next.value)));
@@ -114,13 +117,13 @@ export class LocalSnapshot {
 
   /** Warns about a slow copy, and aborts a stalled snapshot. Counts only the time during which commands are blocked. */
   #startWatchdog(): void {
-    const { clock, stalledMs, hasBacklog, warn } = this.#options;
+    const { clock, stalledMs, hasBacklog } = this.#options;
     let blockedMs = 0;
     const check = (): void => {
       this.#stopWatchdog = onDeadline(clock, CHECK_MS, check);
       const pausesCommands = this.#state === 'copying' && hasBacklog();
       if (pausesCommands) blockedMs += CHECK_MS;
-      if (blockedMs > WARN_AFTER_MS) warn(`commands wait while a slow snapshot is read; ${REMEDY}`);
+      if (blockedMs > WARN_AFTER_MS) this.#warn(`commands wait while a slow snapshot is read; ${REMEDY}`);
       if (pausesCommands || this.#blocksInstall) this.#noProgressMs += CHECK_MS;
       if (this.#noProgressMs <= stalledMs) return;
       this.hasStalled = true;
@@ -184,8 +187,12 @@ export class LocalSnapshot {
 
   /** Stops reading, and lets the state machine release its resources. Does not wait for that, since it may hang. */
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     this.#interrupt(new QuorateError('snapshot-abandoned', 'the snapshot is not needed any more'));
     new Promise((resolve) => resolve(this.#source.return?.())).catch(() => {});
+  }
+
+  #warn(message: string): void {
+    this.#options.warner.warnOnce('state-machine', 'slow snapshot', () => message);
   }
 }

@@ -4,7 +4,12 @@ import type { ReportOptions } from '../../base/core/report.ts';
 import { checkStateMachine } from '../../io/driver/check-methods.ts';
 import { newIdentity } from '../../io/driver/group.ts';
 import type { Member } from '../../io/driver/members.ts';
-import { checkReporting, resolveNodeOptions, type NodeOptions } from '../../io/driver/node-options.ts';
+import {
+  resolveNodeOptions,
+  type NodeOptions,
+  resolveReporting,
+  type Reporting,
+} from '../../io/driver/node-options.ts';
 import type { AnyStateMachine, StateMachine } from './state-machine.ts';
 
 /**
@@ -61,7 +66,7 @@ export const LOG_TUNING_KEYS = `members newCluster snapshotEveryEntries snapshot
 export const LOG_NODE_KEYS = 'transport journal stateMachine clock group callTimeoutMs incarnation onError log';
 
 /** {@link LogNodeOptions}, validated and with defaults filled in. @group Inner */
-export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions>, ReportOptions {
+export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions>, Reporting {
   readonly members: readonly Member[];
   readonly stateMachine: StateMachine<Result>;
   readonly newCluster: boolean;
@@ -97,7 +102,7 @@ export function resolveLogNodeOptions<Result>(
   );
   return {
     ...node,
-    ...checkReporting(options),
+    ...resolveReporting(options),
     // Cast to the public `StateMachine` type. The functions in snapshot-contract.ts also accept the other forms of
     // `AnyStateMachine`.
     stateMachine: stateMachine as StateMachine<Result>,

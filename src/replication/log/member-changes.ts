@@ -5,7 +5,7 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import type { LogOptions } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { checkSignal, linkAbort, onDeadline, holdProcessUntil } from '../../base/waiting/index.ts';
 import { idsOf } from '../../io/driver/members.ts';
@@ -32,7 +32,8 @@ export interface ProtocolMembers {
 }
 
 /** Options of {@link MemberChanges}. */
-export interface MemberChangesOptions extends ProtocolMembers, LogOptions {
+export interface MemberChangesOptions extends ProtocolMembers {
+  readonly reporter: Warner;
   readonly clock: Clock;
   readonly transport: Transport;
   readonly callTimeoutMs: number;
@@ -63,7 +64,7 @@ export class MemberChanges {
    * `callTimeoutMs`.
    */
   async change(request: MembershipRequest, options: ChangeMembersOptions = {}): Promise<void> {
-    checkCallOptions('changeMembers', options, 'signal force', this.#options);
+    checkCallOptions('changeMembers', options, 'signal force', this.#options.reporter);
     const { force = false } = options;
     if (typeof force !== 'boolean') throw new InvalidOptionError('force', force, 'true or false');
     const { clock, transport, leader } = this.#options;

@@ -1,5 +1,5 @@
 import { checkOptionKeys } from '../../base/core/options.ts';
-import type { LogOptions } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import type { Member } from '../../io/driver/members.ts';
 import type { EndpointSource, SourceOptions } from '../../traffic/members/member-source.ts';
@@ -17,14 +17,15 @@ export interface LogEndpointsOptions extends SourceOptions {
   readonly toEndpoint?: (member: Member) => Endpoint | string | null;
 }
 
-interface Log extends LogOptions {
+interface Log {
+  readonly reporter: Warner;
   readonly transport: { readonly id: NodeId };
   currentMembers(): readonly Member[];
 }
 
 /** Opens a source of a log's voters and learners. */
 export function openMemberSource(sources: Sources, log: Log, options: LogEndpointsOptions = {}): EndpointSource {
-  checkOptionKeys('endpoints', options, 'toEndpoint signal', log);
+  checkOptionKeys('endpoints', options, 'toEndpoint signal', log.reporter);
   const toEndpoint = options.toEndpoint ?? (({ id }: Member) => id);
   const newest = (): Endpoint[] | undefined => {
     const members = log.currentMembers().map((member) => ({ ...member }));

@@ -1,7 +1,7 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import type { LogOptions } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { watchTimeout } from '../../base/waiting/index.ts';
 import { checkReadyOptions, type ReadyOptions } from '../../io/requests/ready-options.ts';
 import { failureProblem, type MemberProblem } from './problems.ts';
@@ -45,11 +45,11 @@ interface Readiness {
  * @throws NotReadyError when the wait times out or the node fails; ClosedError; the signal's reason
  */
 export async function waitUntilReady(
-  node: LogOptions & { readonly transport: { readonly id: NodeId }; readonly clock: Clock },
+  node: { readonly transport: { readonly id: NodeId }; readonly clock: Clock; readonly reporter: Warner },
   options: ReadyOptions = {},
   { driver, probe, pause, problems }: Readiness,
 ): Promise<void> {
-  const { timeoutMs, signal } = checkReadyOptions(options, node);
+  const { timeoutMs, signal } = checkReadyOptions(options, node.reporter);
   const { id } = node.transport;
   const controller = new AbortController();
   const giveUp = (): void => controller.abort();

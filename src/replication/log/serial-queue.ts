@@ -1,4 +1,5 @@
 import { isNativePromise } from '../../base/core/realms.ts';
+import { Lifetime } from '../../base/waiting/index.ts';
 
 /**
  * Runs jobs one after the other. A job that returns no promise is done when it returns, so that a chain of synchronous
@@ -8,7 +9,7 @@ export class SerialQueue {
   readonly #jobs: (() => void | Promise<void>)[] = [];
   readonly #onError: (error: unknown) => void;
   #running = false;
-  #closed = false;
+  readonly #lifetime = new Lifetime('the queue');
 
   /** @param onError - called with the error of the first job that fails; no further job runs */
   constructor(onError: (error: unknown) => void) {
@@ -22,14 +23,14 @@ export class SerialQueue {
 
   /** Runs `job` after all jobs before it. */
   run(job: () => void | Promise<void>): void {
-    if (this.#closed) return;
+    if (this.#lifetime.isClosed) return;
     this.#jobs.push(job);
     if (!this.#running) this.#next();
   }
 
   /** Drops the jobs that have not begun. */
   close(): void {
-    this.#closed = true;
+    void this.#lifetime.close();
     this.#jobs.length = 0;
   }
 
@@ -52,7 +53,7 @@ export class SerialQueue {
   }
 
   #fail(error: unknown): void {
-    if (this.#closed) return;
+    if (this.#lifetime.isClosed) return;
     this.close();
     this.#onError(error);
   }

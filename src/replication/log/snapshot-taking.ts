@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../base/core/clock.ts';
 import type { Journal, JournalRecord } from '../../base/core/journal.ts';
-import { createWarnOnce, type LogOptions, type WarnOnce } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { checkpoint, checkpointChunks, pendingCheckpoint } from '../../io/driver/checkpoint.ts';
 import { firstToKeep } from './compaction.ts';
 import { LocalSnapshot } from './local-snapshot.ts';
@@ -30,7 +30,8 @@ const MIN_STAGGERED_ENTRIES = 10_000;
 const MIN_STAGGERED_BYTES = 32 * 2 ** 20;
 
 /** Options of {@link SnapshotTaking}. @group Inner */
-export interface SnapshotTakingOptions extends LogOptions {
+export interface SnapshotTakingOptions {
+  readonly reporter: Warner;
   readonly stateMachine: StateMachine;
   readonly journal: Journal;
   readonly group: string;
@@ -110,7 +111,6 @@ export class SnapshotTaking {
   /** Why the last attempt failed; `null` if it succeeded, or if another node's snapshot was installed since. */
   failure: SnapshotFailure | null = null;
   readonly #options: SnapshotTakingOptions;
-  readonly #warnOnce: WarnOnce;
   /** The result of the snapshot in progress, from its request until it is durable. */
   #pending: PromiseWithResolvers<number> | null = null;
   /** The result of a snapshot that callers have asked for, while it waits for an outpaced member. */
@@ -136,7 +136,6 @@ export class SnapshotTaking {
 
   constructor(options: SnapshotTakingOptions) {
     this.#options = options;
-    this.#warnOnce = createWarnOnce(options);
   }
 
   /** Takes a snapshot, or joins the one that is being taken; resolves with its index. */
@@ -275,7 +274,7 @@ export class SnapshotTaking {
         clock,
         stalledMs: this.#stallFactor * Math.max(MIN_STALLED_MS, callTimeoutMs / 2),
         hasBacklog: () => this.#options.hasBacklog?.() ?? true,
-        warn: (message) => this.#warnOnce('slow snapshot', 'state-machine', () => message),
+        warner: this.#options.reporter,
       });
     } catch (error) {
       return this.#handleFailure(error);

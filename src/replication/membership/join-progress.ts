@@ -1,3 +1,6 @@
+import { asRefusal } from '../../base/core/interruption.ts';
+import { withAnySignal } from '../../base/waiting/index.ts';
+
 /** How far a member is with joining its group. The sources of members derive from it whether their list is known. */
 export class JoinProgress {
   /** Whether the member has been given a seed. It keeps trying until a seed answers. */
@@ -15,5 +18,22 @@ export class JoinProgress {
     if (this.isComplete) return;
     this.isComplete = true;
     for (const listener of this.listeners) listener();
+  }
+}
+
+/**
+ * Runs a wait that has no effect, so that the end of the member rejects it with the outcome `failed`.
+ *
+ * @param ended - aborts when the member closes
+ */
+export async function waitWhileOpen<Result>(
+  ended: AbortSignal,
+  signal: AbortSignal | undefined,
+  wait: (signal: AbortSignal) => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await withAnySignal([ended, signal], wait);
+  } catch (error) {
+    throw error === ended.reason ? asRefusal(error) : error;
   }
 }

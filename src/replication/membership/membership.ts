@@ -1,26 +1,26 @@
 import { callListeners } from '../../base/core/call-listener.ts';
 import type { Clock } from '../../base/core/clock.ts';
 import { copyData } from '../../base/core/copy-data.ts';
-import { ClosedError, InvalidOptionError, OverloadedError, QuorateError } from '../../base/core/errors.ts';
+import { ClosedError, OverloadedError, QuorateError } from '../../base/core/errors.ts';
 import { listMembers, type FixedMembers } from '../../base/core/members.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { reasonOf } from '../../base/core/reason.ts';
-import { createWarnOnce, reporter, resolveOnError } from '../../base/core/report.ts';
-import type { Report, ReportOptions, WarnOnce } from '../../base/core/report.ts';
+import { Reporter } from '../../base/core/report.ts';
+import type { Report, ReportOptions } from '../../base/core/report.ts';
 import { systemSeed, systemClock } from '../../base/core/system.ts';
 import type { Channel, Transport } from '../../base/core/transport.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
 import type { WithGpidOrText } from '../../base/id/gpid.ts';
-import { checkSignal, soon, waitAtMost, withAnySignal, holdProcessUntil } from '../../base/waiting/index.ts';
+import { checkSignal, soon, waitAtMost, holdProcessUntil, Lifetime, PendingCalls } from '../../base/waiting/index.ts';
 import { Driver } from '../../io/driver/driver.ts';
 import { Emitter, type NodeEmitter } from '../../io/driver/emitter.ts';
 import { dialRecord, MemberAddresses } from '../../io/driver/member-addresses.ts';
 import { Broadcasts, type Broadcast, type QueryHandler, type QueryOptions, type QueryResult } from './broadcasts.ts';
 import type { MembershipCommand, MembershipOutput, PingAnswered } from './commands.ts';
 import { JOIN_TIMEOUT_MS, nameTakenError, noSeedError, notJoinedError } from './join-errors.ts';
-import { JoinProgress } from './join-progress.ts';
+import { JoinProgress, waitWhileOpen } from './join-progress.ts';
 import { MembershipMachine } from './machine.ts';
 import type { Member, MemberMetadata } from './member.ts';
 import { packMessage, parseMessage, type GroupEvent, type MembershipMessage } from './messages.ts';
@@ -141,18 +141,18 @@ export class Membership extends Emitter<MembershipEvents> {
   readonly #stopListening: () => void;
   /** Members whose address change has not been passed to the transport yet. */
   #pendingAddresses: Member[] = [];
-  readonly #joinWaiters = new Set<PromiseWithResolvers<true>>();
+  readonly #joins = new PendingCalls();
   #leaving: PromiseWithResolvers<void> | null = null;
   readonly #report: Report;
-  readonly #warnOnce: WarnOnce;
+  /** @internal */
+  protected readonly reporter: Reporter;
   readonly #hasOnError: boolean;
   /** The process that held this member's name in the last conflict. */
   #nameHolder: Member | null = null;
   #metadata: OwnMetadata;
   #malformedCount = 0;
   #droppedCount = 0;
-  #isClosed = false;
-  readonly #endController = new AbortController();
+  readonly #lifetime = new Lifetime('this Membership');
   #hasLeft = false;
   #failure: QuorateError | null = null;
 
@@ -164,11 +164,9 @@ export class Membership extends Emitter<MembershipEvents> {
     super();
     const { transport, channelName = 'membership', seed = systemSeed() } = options;
     checkOptionKeys('Membership', options, `transport gpid ${MEMBERSHIP_KEYS}`);
-    this.#warnOnce = createWarnOnce(options);
-    this.#report = reporter(options, 'membership has a problem');
-    this.#hasOnError = Boolean(resolveOnError(options));
-    if (typeof (transport as Partial<Transport> | undefined)?.channel !== 'function')
-      throw new InvalidOptionError('transport', transport, 'a transport');
+    this.reporter = new Reporter(options);
+    this.#report = this.reporter.failures('membership has a problem');
+    this.#hasOnError = options.onError !== undefined;
     this.#clock = options.clock ?? systemClock;
     this.#transport = transport;
     this.#channel = transport.channel(channelName);
@@ -209,7 +207,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * @throws QuorateError with code `same-id` when a running member that started later has the same name
    */
   async join(seeds: FixedMembers, options: JoinOptions = {}): Promise<void> {
-    checkOptionKeys('join', options, 'signal timeoutMs', this.#warnOnce);
+    checkOptionKeys('join', options, 'signal timeoutMs', this.reporter);
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? JOIN_TIMEOUT_MS, { min: 1, integer: false });
     const listed = listMembers('seeds', seeds);
@@ -227,7 +225,7 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /** Aborts with a {@link ClosedError} when the membership is closed or has failed. @internal */
   get ended(): AbortSignal {
-    return this.#endController.signal;
+    return this.#lifetime.signal;
   }
 
   /** Whether `leave` was called, with no `join` after it. @internal */
@@ -326,7 +324,7 @@ export class Membership extends Emitter<MembershipEvents> {
     const joined = Promise.withResolvers<void>();
     const { listeners } = this.joinProgress;
     listeners.add(joined.resolve);
-    await withAnySignal([this.ended, checkSignal(signal)], (signal) =>
+    await waitWhileOpen(this.ended, checkSignal(signal), (signal) =>
       waitAtMost({ ...limit, signal }, joined.promise),
     ).finally(() => listeners.delete(joined.resolve));
     if (this.joinProgress.isPending) throw notJoinedError(timeoutMs);
@@ -357,7 +355,7 @@ export class Membership extends Emitter<MembershipEvents> {
    * enough members have been notified, or up to five if many leave at once. The member can `join` again.
    */
   async leave(): Promise<void> {
-    if (this.#isClosed) return;
+    if (this.#lifetime.isClosed) return;
     void this.#announce({ type: 'leave' });
     this.#hasLeft = true;
     await holdProcessUntil(this.#clock, (this.#leaving ??= Promise.withResolvers<void>()).promise);
@@ -378,31 +376,24 @@ export class Membership extends Emitter<MembershipEvents> {
 
   /** Waits until a seed answers. */
   async #waitForSeed(names: readonly NodeId[], timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const answer = Promise.withResolvers<true>();
-    this.#joinWaiters.add(answer);
-    try {
-      if (await waitAtMost({ clock: this.#clock, timeoutMs, signal }, answer.promise)) return;
-      throw this.#machine.standing === 'displaced' ? nameTakenError(this.#nameHolder!) : noSeedError(names, timeoutMs);
-    } finally {
-      this.#joinWaiters.delete(answer);
-    }
+    if (await this.#joins.until({ clock: this.#clock, timeoutMs, signal }, () => true)) return;
+    throw this.#machine.standing === 'displaced' ? nameTakenError(this.#nameHolder!) : noSeedError(names, timeoutMs);
   }
 
   #command(command: MembershipCommand): void {
-    if (this.#isClosed) throw new ClosedError('this Membership');
+    this.#lifetime.requireOpen();
     this.#driver.input({ type: 'command', command });
   }
 
   #end(reason: Error): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
+    if (this.#lifetime.isClosed) return;
+    void this.#lifetime.close();
     this.#stopListening();
     this.#driver.close();
     this.#addresses.close();
     this.#broadcasts.close();
-    for (const { reject } of this.#joinWaiters) reject(reason);
+    this.#joins.rejectAll(reason);
     this.#leaving?.resolve();
-    this.#endController.abort(new ClosedError('this Membership'));
   }
 
   #fail(cause: unknown): void {
@@ -426,7 +417,7 @@ export class Membership extends Emitter<MembershipEvents> {
   #deliver(output: MembershipOutput): void {
     switch (output.type) {
       case 'synced':
-        for (const { resolve } of this.#joinWaiters) resolve(true);
+        this.#joins.check();
         return this.joinProgress.complete();
       case 'departed':
         this.#leaving?.resolve();
@@ -466,16 +457,15 @@ export class Membership extends Emitter<MembershipEvents> {
       if (broadcast !== null) callListeners(() => this.emit('broadcast', broadcast));
     } catch (cause) {
       const message = `could not read or answer "${event.name}" from ${event.origin}: ${reasonOf(cause)}`;
-      if (!this.#isClosed) this.#emitError(new QuorateError('query-failed', message, { cause }));
+      if (!this.#lifetime.isClosed) this.#emitError(new QuorateError('query-failed', message, { cause }));
     }
   }
 
   #onConflict(holder: Member): void {
     this.#nameHolder = holder;
-    for (const { reject } of this.#joinWaiters) reject(nameTakenError(holder));
-    callListeners(
-      () => this.emit('conflict', holder) || this.#joinWaiters.size > 0 || this.#report(nameTakenError(holder)),
-    );
+    const isJoining = this.#joins.size > 0;
+    this.#joins.rejectAll(nameTakenError(holder));
+    callListeners(() => this.emit('conflict', holder) || isJoining || this.#report(nameTakenError(holder)));
   }
 
   #emitError(error: QuorateError): void {
@@ -493,7 +483,7 @@ export class Membership extends Emitter<MembershipEvents> {
     if (this.#pendingAddresses.push(member) > 1) return;
     inMicrotask(() => {
       const moved = this.#pendingAddresses.splice(0);
-      if (this.#isClosed) return;
+      if (this.#lifetime.isClosed) return;
       const isPresent = ({ name }: Member): boolean => (this.member(name)?.state ?? 'left') !== 'left';
       this.#addresses.add(
         moved.filter(isPresent).map(({ name, address }) => ({ id: name, address, role: 'voter' as const })),

@@ -9,7 +9,7 @@ import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { systemClock } from '../../base/core/system.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
 import { afterEffects, afterUserCode } from '../../base/core/outcome.ts';
-import { checkSignal, waitAtMost } from '../../base/waiting/index.ts';
+import { checkSignal, Lifetime, PendingCalls } from '../../base/waiting/index.ts';
 import {
   comparePositions,
   droppedShardsOf,
@@ -128,11 +128,10 @@ export interface SessionAnswer<Value> {
  */
 export class SessionReplica {
   readonly #options: Required<Omit<SessionReplicaOptions, 'onChange'>>;
-  /** One callback per waiting call, which checks whether the replica has caught up. */
-  readonly #waiting = new Set<() => void>();
+  readonly #waiting = new PendingCalls();
   readonly #stopListening: () => void;
   #isCheckScheduled = false;
-  #closed = false;
+  readonly #lifetime = new Lifetime('the replica');
 
   /** @throws InvalidOptionError */
   constructor(options: SessionReplicaOptions) {
@@ -141,9 +140,9 @@ export class SessionReplica {
     this.#options = {
       positions,
       flush: async () => options.flush?.(), // called as a method, because CRDT replicas need `this`
-      settle: settle === undefined ? async (call) => call() : settle,
-      endOf: endOf === undefined ? () => undefined : endOf,
-      isRetired: isRetired === undefined ? () => false : isRetired,
+      settle: settle ?? (async (call) => call()),
+      endOf: endOf ?? (() => undefined),
+      isRetired: isRetired ?? (() => false),
       maxTokenBytes: maxTokenBytes === undefined ? Infinity : checkNumber('maxTokenBytes', maxTokenBytes, { min: 2 }),
       timeoutMs: checkNumber('timeoutMs', timeoutMs ?? 1000, { min: 0, integer: false }),
       maxWaiting: checkNumber('maxWaiting', maxWaiting ?? 1000, { min: 1 }),
@@ -199,10 +198,10 @@ export class SessionReplica {
 
   /** Rejects the calls that wait for this replica to catch up. Closing twice is harmless. */
   close(): void {
-    if (this.#closed) return;
-    this.#closed = true;
+    if (this.#lifetime.isClosed) return;
+    void this.#lifetime.close();
     this.#stopListening();
-    this.#checkAll();
+    this.#waiting.rejectAll(new ClosedError('the replica'));
   }
 
   /** Closes the replica, for `using`. */
@@ -242,26 +241,13 @@ export class SessionReplica {
   }
 
   async #waitForCatchUp(token: SessionToken, signal: AbortSignal | undefined): Promise<void> {
-    if (this.#closed) throw new ClosedError('the replica');
+    this.#lifetime.requireOpen();
     const { clock, timeoutMs, maxWaiting } = this.#options;
     if (this.#laggingShard(token) === null) return;
     if (this.#waiting.size >= maxWaiting)
       throw new OverloadedError('the queue of calls waiting for this replica', maxWaiting);
-    const reached = Promise.withResolvers<true>();
-    const check = (): void => {
-      try {
-        if (this.#closed) throw new ClosedError('the replica');
-        if (this.#laggingShard(token) === null) reached.resolve(true);
-      } catch (error) {
-        reached.reject(error);
-      }
-    };
-    this.#waiting.add(check);
-    try {
-      if (await waitAtMost({ clock, timeoutMs, signal }, reached.promise)) return;
-    } finally {
-      this.#waiting.delete(check);
-    }
+    const hasCaughtUp = (): true | undefined => this.#laggingShard(token) === null || undefined;
+    if (await this.#waiting.until({ clock, timeoutMs, signal }, hasCaughtUp)) return;
     const behind = this.#laggingShard(token);
     if (behind !== null) throw new ReplicaBehindError(behind.shard, behind.position, token[behind.shard]!, timeoutMs);
   }
@@ -292,12 +278,8 @@ export class SessionReplica {
     this.#isCheckScheduled = true;
     inMicrotask(() => {
       this.#isCheckScheduled = false;
-      this.#checkAll();
+      this.#waiting.check();
     });
-  }
-
-  #checkAll(): void {
-    for (const check of this.#waiting) check();
   }
 }
 
@@ -379,5 +361,3 @@ export function positionsOf(
     settle: (call) => (member.applied === undefined ? Promise.resolve(call()) : member.applied(call)),
   };
 }
-
-const MEMBER_DESCRIPTION = 'a member of a replicated state, from openMember';

@@ -8,7 +8,6 @@ import { isQuorateError, TimeoutError, type Outcome, type QuorateError } from '.
 import type { NodeId } from '../../base/core/node-id.ts';
 import { isDefiniteRefusal, withUnknownOutcome } from '../../base/core/outcome.ts';
 import { causesOf } from '../../base/core/reason.ts';
-import type { WarnOnce } from '../../base/core/report.ts';
 import { backOffMs, Deadlines, holdProcess, onAbort } from '../../base/waiting/index.ts';
 import type { CallOptions } from '../../io/requests/call-options.ts';
 import type { LateRequest } from '../../io/requests/late-requests.ts';
@@ -92,7 +91,7 @@ export interface RepeatOptions {
 }
 
 /** {@link RepeatOptions} with the defaults filled in. */
-export type SessionRetryRules = Required<RepeatOptions> & { readonly warnOnce: WarnOnce };
+export type SessionRetryRules = Required<RepeatOptions>;
 
 /** How early a platform's timers may fire. */
 const TIMER_SLACK_MS = 1;

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reporter, createWarnOnce, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { reporter, type Report, type ReportOptions, type Warner, Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { isWorthRepeating, type RepeatOptions, type SessionRetryRules } from './retrying-call.ts';
 import { isSessionId } from './session-command.ts';
@@ -56,6 +56,7 @@ export interface ResolvedOptions {
   readonly maxWaiting: number;
   readonly keepAlive: boolean;
   readonly report: Report;
+  readonly reporter: Warner;
 }
 
 const OPTION_KEYS =
@@ -77,9 +78,10 @@ export function resolveOptions(options: SessionOptions): ResolvedOptions {
   const maxWaiting = checkNumber('maxWaiting', options.maxWaiting ?? 4096, { min: 0 });
   const callTimeoutMs = checkTimeout(options.callTimeoutMs);
   const clock = options.clock ?? systemClock;
-  const rules = { clock, random, repeat, minPauseMs, maxPauseMs, callTimeoutMs, warnOnce: createWarnOnce(options) };
-  const report = reporter(options, 'a session could not be kept alive');
-  return { id, rules, signal, maxOutstanding, maxWaiting, keepAlive, report };
+  const rules = { clock, random, repeat, minPauseMs, maxPauseMs, callTimeoutMs };
+  const reporter = new Reporter(options);
+  const report = reporter.failures('a session could not be kept alive');
+  return { id, rules, signal, maxOutstanding, maxWaiting, keepAlive, reporter, report };
 }
 
 /** Validates the timeout. Timers do not support delays above 2^31 - 1 ms. */

@@ -4,7 +4,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
 import { isDefiniteRefusal } from '../../base/core/outcome.ts';
 import { isError } from '../../base/core/reason.ts';
-import type { ReportOptions } from '../../base/core/report.ts';
+import type { ReportOptions, Warner } from '../../base/core/report.ts';
 import {
   checkSignal,
   Deadlines,
@@ -12,6 +12,7 @@ import {
   unlessAborted,
   waitAtMost,
   writeObserved,
+  Lifetime,
 } from '../../base/waiting/index.ts';
 import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
 import { openCall, type OpenCall } from '../../io/requests/open-calls.ts';
@@ -49,6 +50,7 @@ export interface CallerOptions {
   readonly clock: Clock;
   readonly random: () => number;
   readonly callTimeoutMs: number;
+  readonly reporter: Warner;
   readonly reporting: ReportOptions;
   /** Whether to keep the session alive while idle. Default: `false` */
   readonly keepAlive?: boolean;
@@ -90,7 +92,7 @@ const BACKOFF = { backoffMs: 20, maxBackoffMs: 1000 };
  */
 export class Caller {
   readonly #options: CallerOptions;
-  readonly #closeController = new AbortController();
+  readonly #lifetime = new Lifetime('the client of the state');
   readonly #pendingQueries = new Set<PendingQuery>();
   readonly #deadlines: Deadlines<PendingQuery>;
   /** The callers that `partOf` has created. They close with this caller. */
@@ -128,7 +130,7 @@ export class Caller {
   /** Builds an object with a method for each command and query of the state. */
   calls<State extends AnyState>(settings: CallSettings = {}): Calls<State> {
     const { signal, reads = 'linearizable' } = settings;
-    checkCallOptions('with', settings, 'signal reads', this.#options.reporting);
+    checkCallOptions('with', settings, 'signal reads', this.#options.reporter);
     if (reads !== 'linearizable' && reads !== 'local') {
       throw new InvalidOptionError('reads', reads, "'linearizable' or 'local'");
     }
@@ -154,7 +156,7 @@ export class Caller {
 
   /** Sends a request to the leader's `onRequest` handler, without retries. */
   ask(body: unknown, options: AskOptions & AttemptOptions = {}): Promise<unknown> {
-    checkCallOptions('ask', options, 'signal timeoutMs idempotent', this.#options.reporting);
+    checkCallOptions('ask', options, 'signal timeoutMs idempotent', this.#options.reporter);
     return this.#options.route.ask(body, options.signal, options.timeoutMs, options.idempotent, options[CALL]);
   }
 
@@ -212,7 +214,7 @@ export class Caller {
 
   /** Opens the session eagerly. If that fails, the first command tries again. */
   async open(): Promise<void> {
-    if (!this.#closeController.signal.aborted) await this.#withSession(undefined, () => Promise.resolve());
+    if (!this.#lifetime.isClosed) await this.#withSession(undefined, () => Promise.resolve());
   }
 
   /** Calls `use` once the session is open. Opening is aborted once no call waits, since it keeps the process alive. */
@@ -220,7 +222,7 @@ export class Caller {
     options: CallOptions | undefined,
     use: (session: Session<CallResult>) => Promise<Value>,
   ): Promise<Value> {
-    if (this.#closeController.signal.aborted) throw new ClosedError('the client of the state');
+    this.#lifetime.requireOpen();
     const signal = checkSignal(options?.signal);
     if (this.#session !== null) return use(this.#session);
     const opening = (this.#opening ??= this.#open());
@@ -254,7 +256,7 @@ export class Caller {
 
   async #abandonSession(opening: PendingSession): Promise<void> {
     if (this.#opening === opening) this.#opening = null;
-    opening.controller.abort(this.#closeController.signal.reason);
+    opening.controller.abort(this.#lifetime.signal.reason);
     await (await opening.session.catch(() => null))?.close();
   }
 
@@ -289,7 +291,7 @@ export class Caller {
   ): Promise<Value> {
     const { clock, callTimeoutMs } = this.#options;
     const begin = ({ resolve, reject, deadline }: OpenCall<Value>): void => {
-      if (this.#closeController.signal.aborted) throw new ClosedError('the client of the state');
+      this.#lifetime.requireOpen();
       const query: PendingQuery = { name, reject };
       this.#pendingQueries.add(query);
       this.#deadlines.add(query, deadline);
@@ -317,7 +319,7 @@ export class Caller {
           if (!isQuorateError(error) || !isWorthRepeating(error)) throw error;
           query.lastFailure = error;
         }
-        const backoff = { ...BACKOFF, clock, random, signal: signal ?? this.#closeController.signal };
+        const backoff = { ...BACKOFF, clock, random, signal: signal ?? this.#lifetime.signal };
         failures = await backOffUntilWoken(backoff, failures, routeChanged);
         signal?.throwIfAborted();
         if (!this.#pendingQueries.has(query)) throw query.lastFailure;
@@ -348,7 +350,7 @@ export class Caller {
   /** Closes the session, and rejects the calls in flight. */
   async close(): Promise<void> {
     this.#session = null;
-    this.#closeController.abort(new ClosedError('the client of the state', { outcome: 'unknown' }));
+    void this.#lifetime.close();
     for (const { reject } of this.#pendingQueries) reject(new ClosedError('the client of the state'));
     this.#pendingQueries.clear();
     this.#deadlines.close();

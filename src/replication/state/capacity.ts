@@ -1,7 +1,7 @@
 /** Tracks how full a member's heap, disk and quotas are, and warns before they run out. */
 import type { Clock } from '../../base/core/clock.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
-import { warn, type LogOptions } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { tryOrUndefined } from '../../base/core/callback-results.ts';
 import { inMicrotask } from '../../base/core/microtask.ts';
 import type { ReplicatedLogStatus } from '../log/replicated-log.ts';
@@ -38,16 +38,16 @@ const WARN_EVERY_MS = 3_600_000;
 export class CapacityMonitor {
   readonly #member: NodeId;
   readonly #clock: Clock;
-  readonly #logging: LogOptions;
+  readonly #warner: Warner;
   readonly #gauges: (() => Usage | null)[] = [];
   readonly #warnedAt = new Map<string, number>();
   #checkedAt = -Infinity;
   #isReplaying = (): boolean => false;
 
-  constructor(member: NodeId, clock: Clock, logging: LogOptions) {
+  constructor(member: NodeId, clock: Clock, warner: Warner) {
     this.#member = member;
     this.#clock = clock;
-    this.#logging = logging;
+    this.#warner = warner;
   }
 
   /**
@@ -96,7 +96,7 @@ export class CapacityMonitor {
       if (!isNearlyFull || now - (this.#warnedAt.get(resource) ?? -Infinity) < WARN_EVERY_MS) continue;
       if (resource !== 'heap' && this.#isReplaying()) continue; // heap usage is real even during a replay
       this.#warnedAt.set(resource, now);
-      warn(this.#logging, 'store-full', describeCapacity(capacity));
+      this.#warner.warn('store-full', describeCapacity(capacity));
     }
   }
 }

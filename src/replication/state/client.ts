@@ -1,14 +1,13 @@
 import type { Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
 import type { FixedMembers } from '../../base/core/members.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reporter, type ReportOptions } from '../../base/core/report.ts';
+import { reporter, type ReportOptions, type Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { closeAfterDrain } from '../../base/waiting/work.ts';
 import { checkGroup } from '../../io/driver/group.ts';
-import { checkReporting } from '../../io/driver/node-options.ts';
+import { resolveReporting } from '../../io/driver/node-options.ts';
 import { LeaderRoute, type AskOptions } from '../sessions/leader-route.ts';
 import type { CallResult } from './call-result.ts';
 import { Caller, type CallSettings } from './caller.ts';
@@ -50,6 +49,8 @@ export const CLIENT_KEYS = 'group callTimeoutMs maxWatches clock random onError 
 
 /** {@link ClientSettings}, validated and with defaults applied. */
 export type CheckedSettings = Required<Omit<ClientSettings, keyof ReportOptions>> & {
+  readonly reporter: Reporter;
+  /** The options that are passed on to the node, the session and the channel for requests. */
   readonly reporting: ReportOptions;
 };
 
@@ -131,9 +132,7 @@ const MAX_WATCHES = 60_000;
 /** Checks the settings and fills in the defaults. @throws InvalidOptionError */
 export function checkClientSettings(options: ClientSettings): CheckedSettings {
   const { state, group = 'raft', callTimeoutMs = 30_000, maxWatches = 50_000, random = systemRandom } = options;
-  if (typeof (Object(state) as Partial<AnyState>).commands !== 'object') {
-    throw new InvalidOptionError('state', state, 'the result of defineState');
-  }
+  const { reporter, ...reporting } = resolveReporting(options);
   return {
     state,
     group: checkGroup(group),
@@ -141,7 +140,8 @@ export function checkClientSettings(options: ClientSettings): CheckedSettings {
     maxWatches: checkNumber('maxWatches', maxWatches, { min: 1, max: MAX_WATCHES }),
     clock: options.clock ?? systemClock,
     random,
-    reporting: checkReporting(options),
+    reporter,
+    reporting,
   };
 }
 
@@ -180,7 +180,7 @@ export function openClientWith<State extends AnyState, More extends object>(
     void requests.close();
     throw error;
   }
-  route.cluster.report = reporter(reporting, 'a member belongs to another cluster');
+  route.cluster.report = settings.reporter.failures('a member belongs to another cluster');
   const caller = new Caller({ ...settings, definition, route });
   const watches = new Watches({
     ...settings,

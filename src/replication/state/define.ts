@@ -158,13 +158,9 @@ export function defineState(
   queries: object = {},
   options: VersionOptions = {},
 ): AnyState {
-  checkNames('collections', collections, '{ values: map() }');
-  for (const [name, kind] of Object.entries(collections)) {
-    const isKind = typeof (kind as Partial<CollectionKind> | null)?.create === 'function';
-    if (!isKind) throw new InvalidOptionError(`collections.${name}`, kind, 'a collection, such as map()');
-  }
-  checkFunctions('commands', commands);
-  checkFunctions('queries', queries);
+  checkNames('collections', collections);
+  checkNames('commands', commands);
+  checkNames('queries', queries);
   for (const name of Object.keys(queries)) {
     if (Object.hasOwn(commands, name))
       throw new InvalidOptionError('a name in queries', name, 'different from all command names');
@@ -177,16 +173,15 @@ export const defineBuiltInState = ((...args: Parameters<typeof defineState>): An
   Object.freeze({ ...defineState(...args), isBuiltIn: true })) as typeof defineState;
 
 function checkVersion(options: VersionOptions): VersionOptions {
-  const checked = options;
   // Throw rather than warn: with a misspelled `migrate`, the data would get the new version without being migrated.
-  const unknown = Object.keys(checked).find((key) => !['version', 'migrate', 'revert'].includes(key));
+  const unknown = Object.keys(options).find((key) => !['version', 'migrate', 'revert'].includes(key));
   if (unknown !== undefined) throw new InvalidOptionError('a key of options', unknown, 'version, migrate or revert');
-  const version = checkNumber('version', checked.version ?? 1, { min: 1 });
-  const migrations = (['migrate', 'revert'] as const).filter((name) => checked[name] !== undefined);
+  const version = checkNumber('version', options.version ?? 1, { min: 1 });
+  const migrations = (['migrate', 'revert'] as const).filter((name) => options[name] !== undefined);
   if (version === 1 && migrations.length > 0) {
-    throw new InvalidOptionError('version', checked.version, `2 or more, for ${migrations[0]} to run`);
+    throw new InvalidOptionError('version', options.version, `2 or more, for ${migrations[0]} to run`);
   }
-  return { version, ...Object.fromEntries(migrations.map((name) => [name, checked[name]!])) };
+  return { version, ...Object.fromEntries(migrations.map((name) => [name, options[name]!])) };
 }
 
 /** Names are short, because commands and snapshots store their length in one byte. */
@@ -200,14 +195,10 @@ export function isName(name: unknown): boolean {
   return typeof name === 'string' && NAME.test(name) && !RESERVED.includes(name);
 }
 
-function checkNames(option: string, record: object, example: string): void {
+function checkNames(option: string, record: object): void {
   for (const name of Object.keys(record)) {
     if (isName(name)) continue;
     const allowed = `1 to 64 letters, digits and underscores, not ${RESERVED.join(' or ')}, and begin with a letter`;
     throw new InvalidOptionError(`a name in ${option}`, name, allowed);
   }
-}
-
-function checkFunctions(option: string, functions: object): void {
-  checkNames(option, functions, '{ put: ({ values }, key, value) => values.set(key, value) }');
 }

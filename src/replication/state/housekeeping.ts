@@ -3,8 +3,8 @@
  * from calls, which every member runs, to updates, which are the changes that the primary computed.
  */
 import type { Clock } from '../../base/core/clock.ts';
-import { warn, type LogOptions, type Report } from '../../base/core/report.ts';
-import { WakeablePause } from '../../base/waiting/index.ts';
+import type { Report, Warner } from '../../base/core/report.ts';
+import { WakeablePause, Lifetime } from '../../base/waiting/index.ts';
 import { isExpectedError } from '../../io/driver/node-events.ts';
 import type { ReplicatedLog } from '../log/replicated-log.ts';
 import { resolveLimits, type SessionLimits } from '../sessions/limits.ts';
@@ -27,7 +27,7 @@ export interface HousekeepingOptions {
   readonly clock: Clock;
   /** The limits that this member sets while it leads. Default: {@link SESSION_LIMITS} */
   readonly sessionLimits?: StateSessionLimits;
-  readonly reporting: LogOptions;
+  readonly reporter: Warner;
   /** Sends a command to the leader, without retries. */
   readonly propose: (command: Uint8Array) => Promise<unknown>;
   /** Called when no task is left and the session limits are set. */
@@ -66,13 +66,14 @@ function describeLimits({ maxSessions, sessionTimeoutMs }: StateSessionLimits): 
  */
 export class Housekeeping {
   readonly #options: HousekeepingOptions;
-  readonly #closeController = new AbortController();
+  readonly #lifetime = new Lifetime('the member');
   readonly #pause: WakeablePause;
   readonly #limits: StateSessionLimits;
   #isRunning = false;
   /** Since when this follower has seen a leader, and other session limits than its own. */
   #limitsDifferSince: number | null = null;
-  #hasWarnedOfLimits = false;
+  /** Whether this member has stopped waiting for its own limits. */
+  #acceptsOtherLimits = false;
 
   constructor(options: HousekeepingOptions) {
     this.#options = options;
@@ -88,16 +89,15 @@ export class Housekeeping {
     if (this.#isRunning) return this.#pause.wake();
     this.#isRunning = true;
     const { done, report } = this.#options;
-    const onError = (error: unknown): void =>
-      void (isExpectedError(error) || this.#closeController.signal.aborted || report(error));
-    for (let task = this.#nextTask(); !this.#closeController.signal.aborted; task = this.#nextTask()) {
+    const onError = (error: unknown): void => void (isExpectedError(error) || this.#lifetime.isClosed || report(error));
+    for (let task = this.#nextTask(); !this.#lifetime.isClosed; task = this.#nextTask()) {
       if (task === null && !this.#awaitsSessionLimits()) break;
       await task?.().catch(onError);
       // Wait until this member has applied the proposal, or until it is time to retry.
-      await this.#pause.wait(RETRY_MS, this.#closeController.signal);
+      await this.#pause.wait(RETRY_MS, this.#lifetime.signal);
     }
     this.#isRunning = false;
-    if (!this.#closeController.signal.aborted) await done().catch(onError);
+    if (!this.#lifetime.isClosed) await done().catch(onError);
   }
 
   #hasSessionLimits(): boolean {
@@ -107,17 +107,17 @@ export class Housekeeping {
 
   /** Whether the leader may still set this member's limits. Warns once if the leader keeps others. */
   #awaitsSessionLimits(): boolean {
-    const { log, machine, versions, clock, reporting } = this.#options;
+    const { log, machine, versions, clock, reporter } = this.#options;
     const differs = !this.#hasSessionLimits();
     if (!differs || log.status().leader === null || !versions.isAnnounced) {
       this.#limitsDifferSince = null;
       return differs;
     }
-    if (this.#hasWarnedOfLimits) return false;
+    if (this.#acceptsOtherLimits) return false;
     if (clock.now() - (this.#limitsDifferSince ??= clock.now()) < LIMITS_GRACE_MS) return true;
-    this.#hasWarnedOfLimits = true;
+    this.#acceptsOtherLimits = true;
     const problem = `this member has ${describeLimits(this.#limits)}, but the leader has set ${describeLimits(machine.sessions().limits)}`;
-    warn(reporting, 'invalid-option', `${problem}; the leader's limits apply, so give all members the same options`);
+    reporter.warn('invalid-option', `${problem}; the leader's limits apply, so give all members the same options`);
     return false;
   }
 
@@ -140,6 +140,6 @@ export class Housekeeping {
   }
 
   close(): void {
-    this.#closeController.abort();
+    void this.#lifetime.close();
   }
 }

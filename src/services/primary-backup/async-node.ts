@@ -2,7 +2,6 @@ import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
-import { reporter } from '../../base/core/report.ts';
 import { checkSignal, sleep, unlessAborted, waitAtMost } from '../../base/waiting/index.ts';
 import { Lifetime } from '../../base/waiting/lifetime.ts';
 import { pendingCheckpoint } from '../../io/driver/checkpoint.ts';
@@ -77,7 +76,6 @@ export class AsyncPrimaryBackupNode<Result = unknown>
   /** Counts rollbacks, so that a call can detect one that interrupted it. */
   #rollbackCount = 0;
   #failure: Error | null = null;
-  #isClosed = false;
   readonly #lifetime = new Lifetime('the node');
 
   /**
@@ -121,7 +119,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
    * handling.
    */
   async #start(settings: Settings<Result>): Promise<void> {
-    const report = reporter(settings, `a task of the log ${settings.group} failed`);
+    const report = settings.reporter.failures(`a task of the log ${settings.group} failed`);
     const node = await PrimaryBackupNode.start(settings, {
       position: this.#position,
       lost: (range) => callListeners(() => this.emit('lost', range) || report(writesLostError(range))),
@@ -132,7 +130,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     node.on('snapshotFailed', (error) => this.emit('snapshotFailed', error) || node.unheard(error));
     node.on('tooLarge', (entry) => this.emit('tooLarge', entry) || report(tooLargeEntryError(entry)));
     this.#node = node;
-    if (this.#isClosed) await node.close();
+    if (this.#lifetime.isClosed) await node.close();
   }
 
   /**
@@ -148,9 +146,9 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       await journal.append([]); // wait for the closed node's pending writes
       if ((await journal.readCheckpoint(group, 0, 1)) === null)
         await restoreFrom(stateMachine, copiedChunks(this.#initialSnapshot));
-      if (!this.#isClosed) await this.#start(resolveNodeOptions(this.#options));
+      if (!this.#lifetime.isClosed) await this.#start(resolveNodeOptions(this.#options));
     } catch (error) {
-      if (this.#isClosed) return;
+      if (this.#lifetime.isClosed) return;
       this.#failure = nodeFailedError(error);
       emitFailure(error, () => this.emit('failed', error), onError, this.#settings);
     }
@@ -171,7 +169,8 @@ export class AsyncPrimaryBackupNode<Result = unknown>
     try {
       return await call(this.#node);
     } catch (error) {
-      if (this.#rollbackCount === rollbacksBefore || this.#isClosed || !isQuorateError(error, 'closed')) throw error;
+      if (this.#rollbackCount === rollbacksBefore || this.#lifetime.isClosed || !isQuorateError(error, 'closed'))
+        throw error;
       return onInterrupted();
     }
   }
@@ -291,9 +290,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
 
   /** Closes the node at once. Closing twice is harmless. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    await this.#node.close();
-    await this.#rollback;
+    await this.#lifetime.close(() => this.#node.close().then(() => this.#rollback));
   }
 
   /** Closes the node, for `await using`. */

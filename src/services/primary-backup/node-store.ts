@@ -5,8 +5,8 @@
 import { meaningOf } from '../../base/core/error-meaning.ts';
 import { isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.ts';
 import { isError } from '../../base/core/reason.ts';
-import { reporter, type Report } from '../../base/core/report.ts';
-import { sleepInBackground, withTimeout } from '../../base/waiting/index.ts';
+import type { Report } from '../../base/core/report.ts';
+import { sleepInBackground, withTimeout, Lifetime } from '../../base/waiting/index.ts';
 import { CloneCheck } from './clone-check.ts';
 import type { FailoverCommand, FailoverOutput } from './messages.ts';
 import { requireSafeStore, type Settings } from './node-options.ts';
@@ -32,17 +32,17 @@ export class RecordAccess {
   readonly #state: PrimaryBackupState;
   readonly #report: Report;
   readonly #cloneCheck: CloneCheck;
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the node');
 
   constructor(settings: Settings<unknown>, state: PrimaryBackupState) {
     this.#state = state;
     this.#settings = settings;
-    this.#report = reporter(settings, `the primary-backup record ${settings.key} cannot be used`);
+    this.#report = settings.reporter.failures(`the primary-backup record ${settings.key} cannot be used`);
     this.#cloneCheck = new CloneCheck(settings, state, {
       read: () => this.#read(),
       write: (record, ifRevision) =>
         this.#call((signal) => settings.store.put(settings.key, formatRecord(record), { ifRevision, signal })),
-      pause: (ms) => sleepInBackground(settings.clock, ms, this.#closed.signal),
+      pause: (ms) => sleepInBackground(settings.clock, ms, this.#lifetime.signal),
     });
   }
 
@@ -59,7 +59,7 @@ export class RecordAccess {
       return { type: 'record', id, record, revision: String(revision) };
     } catch (error) {
       if (isQuorateError(error, 'conflict')) return { type: 'recordFailed', id, outcome: 'conflict' };
-      if (this.failure === null && !this.#closed.signal.aborted) this.#report(error);
+      if (this.failure === null && !this.#lifetime.isClosed) this.#report(error);
       this.failure = isError(error) ? error : new Error(String(error));
       return { type: 'recordFailed', id, outcome: meaningOf(error).outcome };
     }
@@ -69,7 +69,7 @@ export class RecordAccess {
     const { clock, store, storeTimeoutMs: timeoutMs } = this.#settings;
     requireSafeStore(store); // some engines learn their capabilities only from the server
     const what = `the store ${store.engine}`;
-    return withTimeout({ clock, timeoutMs, signal: this.#closed.signal, what, letsProcessExit: true }, send);
+    return withTimeout({ clock, timeoutMs, signal: this.#lifetime.signal, what, letsProcessExit: true }, send);
   }
 
   async #write({ record, ifRevision }: RecordRequest & { readonly type: 'writeRecord' }): Promise<StoredRecord> {
@@ -95,6 +95,6 @@ export class RecordAccess {
 
   /** Aborts the requests in flight. */
   close(): void {
-    this.#closed.abort();
+    void this.#lifetime.close();
   }
 }

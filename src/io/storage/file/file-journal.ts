@@ -9,7 +9,7 @@ import type {
   ReplayItem,
   ReplayOptions,
 } from '../../../base/core/journal.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import { waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
 import { checkCheckpoint, checkCheckpointRead, checkRead, checkReplay } from '../check-records.ts';
 import { BatchWriter } from './batch-writer.ts';
 import { CheckpointWriter } from './checkpoint-writer.ts';
@@ -63,7 +63,7 @@ export class FileJournal implements Journal {
    * once per new segment, and never for the first segment, which starts at 0.
    */
   #claimedSegment = 0;
-  #closing: Promise<void> | undefined;
+  readonly #lifetime = new Lifetime('The journal');
 
   /** @internal */
   constructor(state: JournalState, limits: FileJournalLimits, unlock: () => Promise<void>) {
@@ -189,7 +189,7 @@ export class FileJournal implements Journal {
    * @internal
    */
   async eraseRetired(): Promise<string[]> {
-    if (this.#closing === undefined) return (await this.#checkpoints.eraseRetired()).map(nameOfProtection);
+    if (!this.#lifetime.isClosed) return (await this.#checkpoints.eraseRetired()).map(nameOfProtection);
     return (await findRetired(this.#state)).map(({ protection }) => nameOfProtection(protection));
   }
 
@@ -218,8 +218,7 @@ export class FileJournal implements Journal {
    * `closeTimeoutMs`
    */
   close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
+    return this.#lifetime.close(() => this.#close());
   }
 
   /** Closes the journal at the end of an `await using` block. */
@@ -246,7 +245,7 @@ export class FileJournal implements Journal {
   }
 
   #checkUsable(): void {
-    if (this.#closing !== undefined) throw new ClosedError('The journal');
+    this.#lifetime.requireOpen();
     if (this.#state.alreadyFailedError !== undefined) throw this.#state.alreadyFailedError;
   }
 }

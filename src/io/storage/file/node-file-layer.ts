@@ -1,6 +1,7 @@
 /** The real file system, behind the `FileLayer` interface that the file journal uses. */
 import { constants, fstatSync, readlinkSync, write } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, statfs, type FileHandle } from 'node:fs/promises';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { withDescriptor } from './descriptors.ts';
 import type { FileLayer, OpenFile, OpenMode } from './file-layer.ts';
 import { lockDirectory } from './lock.ts';
@@ -86,7 +87,7 @@ class NodeFile implements OpenFile {
   /** The number of writes in flight. `close` waits for them, because another file may reuse the descriptor. */
   #writes = 0;
   #onIdle: (() => void) | undefined;
-  #closing: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the file');
 
   constructor(handle: FileHandle, writesSync: boolean) {
     this.#handle = handle;
@@ -104,7 +105,7 @@ class NodeFile implements OpenFile {
 
   /** Uses the callback API: `FileHandle` promises make a small durable write 10% slower. */
   readonly #writeSome: WriteSome = (source, position, done) => {
-    if (this.#closing !== null)
+    if (this.#lifetime.isClosed)
       return done(Object.assign(new Error('EBADF: the file is closed'), { code: 'EBADF' }), 0);
     write(this.#handle.fd, source, 0, source.length, position, (error, bytesWritten) => {
       if (--this.#writes === 0) this.#onIdle?.();
@@ -137,7 +138,7 @@ class NodeFile implements OpenFile {
   }
 
   close(): Promise<void> {
-    return (this.#closing ??= this.#close());
+    return this.#lifetime.close(() => this.#close());
   }
 
   async #close(): Promise<void> {

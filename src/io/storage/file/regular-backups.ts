@@ -2,7 +2,7 @@ import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../../base/core/clock.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import { type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import { holdProcess, sleepInBackground } from '../../../base/waiting/index.ts';
 import { manifestsIn } from '../../driver/record-files.ts';
@@ -73,7 +73,7 @@ export async function backUpRegularly(options: RegularBackupsOptions): Promise<v
   const everyMs = checkNumber('everyMs', options.everyMs, { min: 1 });
   const keep = checkNumber('keep', options.keep ?? 7, { min: 1 });
   const clock = options.clock ?? systemClock;
-  const onFailure = options.onFailure ?? reporter(options, 'a backup failed');
+  const onFailure = options.onFailure ?? new Reporter(options).failures('a backup failed');
   const latestBackupTime = timeOf((await listCompleteBackups(target)).at(-1) ?? '');
   const age = clock.wall() - latestBackupTime;
   let waitMs = age >= 0 && age < everyMs ? everyMs - age : 0;

@@ -7,6 +7,7 @@ import { copyBytes } from '../../../base/core/bytes.ts';
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { systemRandom } from '../../../base/core/system.ts';
 import { reportDrain, type DropReason } from '../../../base/core/transport.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { WindowSize } from '../flow-window.ts';
 import { ECHO_CHANNEL, PartSupport, PROBE_CHANNEL } from './part-support.ts';
 import {
@@ -100,7 +101,7 @@ export class Outbox {
   readonly #kept = new Map<number, { readonly message: Message; readonly at: number }>();
   #keptBytes = 0;
   #cancelCheck: Cancel | undefined;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the outbox');
 
   constructor(peer: Peer, host: OutboxHost) {
     this.peer = peer;
@@ -163,7 +164,7 @@ export class Outbox {
 
   /** Passes all waiting messages to `send`. */
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     this.support.giveUp();
     this.#cancelCheck?.();
     this.#forget(Infinity);
@@ -174,7 +175,7 @@ export class Outbox {
   }
 
   #sendFrom(lane: Lane): void {
-    while (lane.waiting.length > 0 && (lane.windowBytes < this.#window.bytes || this.#isClosed)) {
+    while (lane.waiting.length > 0 && (lane.windowBytes < this.#window.bytes || this.#lifetime.isClosed)) {
       const message = lane.waiting[0]!;
       if (lane.isLarge && message.split === undefined && this.support.isPending) return;
       if (!message.hasFailed) this.#sendNext(message);
@@ -225,14 +226,15 @@ export class Outbox {
   }
 
   #fail({ message, bytes }: PendingPacket, failure: SendFailure): void {
-    if (this.peer.recordFailure(bytes, failure) && !this.#isClosed) this.#host.report(failure);
+    if (this.peer.recordFailure(bytes, failure) && !this.#lifetime.isClosed) this.#host.report(failure);
     if (message.channel === PROBE_CHANNEL) this.support.giveUp();
     // Only a small packet can tell an outage that continues from a refusal of this size.
-    if (this.peer.isDown && failure.mayBeTooLarge && bytes > MIN_SPLIT_BYTES && !this.#isClosed) this.support.refresh();
+    if (this.peer.isDown && failure.mayBeTooLarge && bytes > MIN_SPLIT_BYTES && !this.#lifetime.isClosed)
+      this.support.refresh();
     if (message.hasFailed) return;
     // After a temporary error, such as a timeout, the packet may have arrived. Sending it again would duplicate it.
     const isRefused = bytes > this.#maxWholeBytes && !this.peer.isDown && !failure.isExpected;
-    const canRetry = this.support.joinsParts !== false && message.retries < MAX_RETRIES && !this.#isClosed;
+    const canRetry = this.support.joinsParts !== false && message.retries < MAX_RETRIES && !this.#lifetime.isClosed;
     if (isRefused && canRetry) {
       message.hasFailed = true;
       this.add(message.channel, message.body, message.retries + 1);
@@ -261,7 +263,7 @@ export class Outbox {
     const at = this.#host.clock.now();
     this.#kept.set(id, { message, at });
     this.#keptBytes += message.body.length;
-    this.#forget(this.#isClosed ? Infinity : at);
+    this.#forget(this.#lifetime.isClosed ? Infinity : at);
   }
 
   #forget(now: number): void {
@@ -273,7 +275,7 @@ export class Outbox {
   }
 
   #scheduleCheck(): void {
-    if (this.#isClosed) return;
+    if (this.#lifetime.isClosed) return;
     this.#cancelCheck ??= this.#host.clock.after(CHECK_EVERY_MS, () => {
       this.#cancelCheck = undefined;
       this.#expire();

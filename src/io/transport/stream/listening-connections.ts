@@ -102,11 +102,10 @@ export class ListeningConnections extends PeerConnections {
 
   /** The limit applies only once the peer is known, so that clients never take the place of a peer with an address. */
   #refuseClient(connection: Connection): void {
-    const { id, warnOnce } = this.options;
+    const { id, warner } = this.options;
     const detail = `${this.#clients.size} clients are connected, which is the limit`;
     connection.refuseAndNotify('too-many-connections', detail);
-    const warning = `${id} refuses connections: ${detail}; raise maxConnections`;
-    warnOnce?.(warning, 'connection-refused', () => warning);
+    warner?.warnOnce('connection-refused', `${id} refuses connections: ${detail}; raise maxConnections`);
   }
 
   #adopt(peer: Peer, connection: Connection, hello: Hello): void {

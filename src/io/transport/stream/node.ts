@@ -10,7 +10,7 @@ import type {
   Transport,
   TransportStatus,
 } from '../../../base/core/transport.ts';
-import { checkSignal, PendingCalls, holdProcessUntil } from '../../../base/waiting/index.ts';
+import { checkSignal, PendingCalls, holdProcessUntil, Lifetime } from '../../../base/waiting/index.ts';
 import { Channels } from '../channels.ts';
 import type { LocalChannel, ChannelHost } from '../port.ts';
 import type { StreamConnector } from './byte-stream.ts';
@@ -50,7 +50,7 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
   readonly #connector: StreamConnector;
   readonly #connections: PeerConnections;
   readonly #waiters = new PendingCalls();
-  #closing: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the transport');
 
   constructor(options: CheckedStreamOptions, connector: StreamConnector, Connections = PeerConnections) {
     this.id = options.id;
@@ -76,12 +76,12 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
   setAddress(id: NodeId, address: string | null): void {
     checkNodeId('id', id);
     const target = address === null ? null : this.#connector.checkAddress('address', address);
-    if (this.#closing === null && id !== this.id) this.#connections.setTarget(id, target);
+    if (!this.#lifetime.isClosed && id !== this.id) this.#connections.setTarget(id, target);
   }
 
   async connected(id: NodeId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     checkSignal(checkOptionKeys('connected', options, 'signal').signal);
-    if (this.#closing !== null) throw new ClosedError('the transport');
+    this.#lifetime.requireOpen();
     const calledAt = performance.now();
     const isConnected = (): true | undefined => {
       const peer = this.#connections.peers.get(id);
@@ -101,15 +101,14 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
     const { peers, refused } = this.#connections;
     const now = performance.now();
     return {
-      address: this.#closing === null ? this.address : null,
+      address: this.#lifetime.isClosed ? null : this.address,
       peers: Array.from(peers.values(), (peer) => peer.status(now)),
       refused: refused.toRecord(),
     };
   }
 
   close(): Promise<void> {
-    this.#closing ??= holdProcessUntil(systemClock, this.#close());
-    return this.#closing;
+    return this.#lifetime.close(() => holdProcessUntil(systemClock, this.#close()));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -119,7 +118,7 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
   // The ChannelHost methods, which channels call.
 
   get isOpen(): boolean {
-    return this.#closing === null;
+    return !this.#lifetime.isClosed;
   }
 
   *connectedPeers(): Iterable<NodeId> {
@@ -128,7 +127,7 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
 
   trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
     const peer = this.#connections.peers.get(to);
-    let dropped: DropReason | null = this.#closing === null ? 'unreachable' : 'closed';
+    let dropped: DropReason | null = this.#lifetime.isClosed ? 'closed' : 'unreachable';
     if (peer === undefined) return dropped;
     if (peer.connection !== null) {
       const body = (channel as NumberedChannel).encode(message);
@@ -177,7 +176,7 @@ export class DialingNode implements StreamTransport, ChannelHost, PeerConnection
   }
 
   async #close(): Promise<void> {
-    await Promise.resolve(); // yield, so that `#closing` is set before any listener runs
+    await Promise.resolve(); // so that no listener runs inside the call of `close`
     const unbound = this.#connector.close();
     await this.#connections.close();
     this.#waiters.rejectAll(new ClosedError('the transport'));

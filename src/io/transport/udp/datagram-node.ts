@@ -10,6 +10,7 @@ import {
   type Transport,
   type TransportStatus,
 } from '../../../base/core/transport.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { Channels } from '../channels.ts';
 import { refuseCodec, type CodecChannel } from '../codec-port.ts';
 import { Counters } from '../counters.ts';
@@ -34,7 +35,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
   readonly #peers: PeerTable;
   /** The bytes passed to the OS but not yet sent. */
   #queuedBytes = 0;
-  #closing: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the transport');
 
   constructor(options: Omit<CheckedOptions, 'secrets'>, { socket, address, resolver }: BoundSocket) {
     this.id = options.id;
@@ -75,7 +76,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
 
   close(): Promise<void> {
     for (const peer of this.#peers) reportDrain(peer, null);
-    return (this.#closing ??= this.release());
+    return this.#lifetime.close(() => this.release());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -123,7 +124,7 @@ export abstract class DatagramNode<NodeChannel extends CodecChannel> implements 
   protected abstract receive(bytes: Buffer, from: RemoteInfo): void;
 
   get isOpen(): boolean {
-    return this.#closing === null;
+    return !this.#lifetime.isClosed;
   }
 
   protected release(): Promise<void> {

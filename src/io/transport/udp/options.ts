@@ -160,7 +160,7 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
         : checkNumber('receiveBufferBytes', options.receiveBufferBytes, { min: 1, max: 0x7fff_ffff }),
     resolveEveryMs: checkNumber('resolveEveryMs', options.resolveEveryMs ?? 30_000, { min: 1 }),
     heardWithinMs: checkNumber('heardWithinMs', options.heardWithinMs ?? 10_000, { min: 1 }),
-    ...checkReports(options, 'onLookupFailed', options.onLookupFailed),
+    ...checkReports(options, options.onLookupFailed),
   };
 }
 

@@ -7,6 +7,7 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { reportDrain, type DropReason, type PeerStatus } from '../../../base/core/transport.ts';
 import { encoder } from '../../../base/core/utf8.ts';
 import { inMicrotask } from '../../../base/core/microtask.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { FEATURES } from '../features.ts';
 import { ConnectionRefusedError, type RefusalReason } from '../stream/refusal.ts';
 import { encodeHello, findMismatch, parseHello, PROTOCOL_VERSION, type Hello } from './hello.ts';
@@ -41,7 +42,7 @@ export class PortConnection {
   readonly #port: OpenPort;
   /** The peer's hello; `null` until the connection is open. */
   #hello: Hello | null = null;
-  #ended = false;
+  readonly #lifetime = new Lifetime('the connection');
   readonly #writer = new PacketWriter();
   /** The sizes of the message packets that the peer has not acknowledged yet, oldest first. */
   readonly #inFlight: number[] = [];
@@ -64,7 +65,7 @@ export class PortConnection {
 
   /** Whether messages can flow. */
   get isOpen(): boolean {
-    return this.#hello !== null && !this.#ended;
+    return this.#hello !== null && !this.#lifetime.isClosed;
   }
 
   /** Whether the connection was ever open. */
@@ -85,7 +86,7 @@ export class PortConnection {
 
   /** The largest message that both sides accept, in bytes; `undefined` while messages cannot flow. */
   get maxMessageBytes(): number | undefined {
-    return this.#hello === null || this.#ended
+    return this.#hello === null || this.#lifetime.isClosed
       ? undefined
       : Math.min(this.#options.maxMessageBytes, this.#hello.maxMessageBytes);
   }
@@ -103,21 +104,21 @@ export class PortConnection {
 
   /** Closes the port because of data received from the peer, and sends the peer the reason. */
   refuse(reason: RefusalReason, detail: string, cause?: unknown): void {
-    if (this.#ended) return;
+    if (this.#lifetime.isClosed) return;
     this.#port.post(createPacket(PacketKind.refused, encoder.encode(reason)));
     this.#end(new ConnectionRefusedError(reason, this.peer, detail, cause));
   }
 
   /** Flushes the queue, sends `bye`, and closes the port. */
   close(): void {
-    if (this.#ended) return;
+    if (this.#lifetime.isClosed) return;
     if (this.#writer.bufferedBytes > 0) this.#port.post(this.#writer.take(this.#pendingAcks));
     this.#port.post(createPacket(PacketKind.bye));
     this.#end(null);
   }
 
   #receive(data: unknown): void {
-    if (this.#ended) return;
+    if (this.#lifetime.isClosed) return;
     try {
       if (isUnsharedBytes(data)) this.#onPacket(data);
       else this.refuse('malformed', 'it posted something other than bytes');
@@ -152,7 +153,7 @@ export class PortConnection {
   #onMessages(packet: PacketReader): void {
     this.#onAcknowledged(packet.ackCount);
     if (!packet.hasMore) return;
-    while (packet.hasMore && !this.#ended) {
+    while (packet.hasMore && !this.#lifetime.isClosed) {
       const { channel, body } = packet.next();
       this.#owner.message(this, channel, body);
     }
@@ -187,7 +188,7 @@ export class PortConnection {
 
   readonly #flush = (): void => {
     this.#flushScheduled = false;
-    if (this.#ended) return;
+    if (this.#lifetime.isClosed) return;
     const ackCount = this.#pendingAcks;
     if (this.#writer.bufferedBytes > 0 && this.#inFlight.length < MAX_PACKETS_IN_FLIGHT) {
       this.#inFlight.push(this.#writer.bufferedBytes);
@@ -217,8 +218,8 @@ export class PortConnection {
   }
 
   #end(refusal: ConnectionRefusedError | null): void {
-    if (this.#ended) return;
-    this.#ended = true;
+    if (this.#lifetime.isClosed) return;
+    void this.#lifetime.close();
     this.#port.close();
     reportDrain(this, null);
     this.#owner.ended(this, refusal);

@@ -10,7 +10,7 @@ import type {
   Transport,
   TransportStatus,
 } from '../../../base/core/transport.ts';
-import { checkSignal, PendingCalls } from '../../../base/waiting/index.ts';
+import { checkSignal, PendingCalls, Lifetime } from '../../../base/waiting/index.ts';
 import { Channels } from '../channels.ts';
 import { CodecChannel, refuseCodec } from '../codec-port.ts';
 import { Counters } from '../counters.ts';
@@ -50,7 +50,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
   readonly #waiters = new PendingCalls();
   /** One connection for each port that is still in use. */
   readonly #connections = new Map<NodeId, PortConnection>();
-  #closing: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the transport');
 
   constructor(options: CheckedOptions) {
     this.id = options.id;
@@ -64,7 +64,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
     checkNodeId('id', id);
     if (id === this.id) throw new InvalidOptionError('id', id, 'the id of another node, not of this one');
     checkPort('port', port);
-    if (this.#closing !== null) throw new ClosedError('the transport');
+    this.#lifetime.requireOpen();
     this.disconnect(id);
     this.#connections.set(id, new PortConnection(id, port, this, this.#options));
   }
@@ -86,7 +86,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
 
   async connected(id: NodeId, options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     checkSignal(checkOptionKeys('connected', options, 'signal').signal);
-    if (this.#closing !== null) throw new ClosedError('the transport');
+    this.#lifetime.requireOpen();
     const isConnected = (): true | undefined => this.#connections.get(id)?.isOpen === true || undefined;
     if (!isConnected()) await this.#waiters.until({ clock: systemClock, signal: options.signal }, isConnected);
   }
@@ -97,8 +97,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
+    return this.#lifetime.close(() => this.#close());
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -108,7 +107,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
   // The ChannelHost methods, which channels call.
 
   get isOpen(): boolean {
-    return this.#closing === null;
+    return !this.#lifetime.isClosed;
   }
 
   *connectedPeers(): Iterable<NodeId> {
@@ -117,7 +116,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
 
   trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
     const connection = this.#connections.get(to);
-    if (connection === undefined) return this.#closing === null ? 'unreachable' : 'closed';
+    if (connection === undefined) return this.#lifetime.isClosed ? 'closed' : 'unreachable';
     const dropped = connection.isOpen
       ? connection.send(channel.name, (channel as CodecChannel).encode(message))
       : 'unreachable';
@@ -165,7 +164,7 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
   }
 
   async #close(): Promise<void> {
-    await Promise.resolve(); // yield, so that `#closing` is set before any listener runs
+    await Promise.resolve(); // so that no listener runs inside the call of `close`
     for (const connection of this.#connections.values()) connection.close();
     this.#waiters.rejectAll(new ClosedError('the transport'));
   }

@@ -1,5 +1,4 @@
 import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
 import { checkSignal } from '../../../base/waiting/index.ts';
 import { Lifetime } from '../../../base/waiting/lifetime.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
@@ -29,7 +28,6 @@ export class GroupMember extends Membership {
   readonly #seeds: Seeds;
   readonly #addresses: readonly string[];
   readonly #removeSignalHandlers: () => void;
-  readonly #logging: LogOptions;
   readonly #lifetime = new Lifetime('the member');
 
   /** @internal */
@@ -41,7 +39,6 @@ export class GroupMember extends Membership {
     super(options);
     this.transport = options.transport;
     this.#addresses = seeds;
-    this.#logging = { log: options.log };
     if (options.transport.keyring !== null) handleKeyQueries(this, options.transport.keyring);
     this.#seeds = new Seeds(this, options.transport, seeds);
     this.#removeSignalHandlers = stopsOnSignals
@@ -58,7 +55,7 @@ export class GroupMember extends Membership {
    * signal aborts
    */
   async ready(options: ReadyOptions = {}): Promise<void> {
-    checkOptionKeys('ready', options, 'signal timeoutMs', this.#logging);
+    checkOptionKeys('ready', options, 'signal timeoutMs', this.reporter);
     const signal = checkSignal(options.signal);
     const timeoutMs = checkNumber('timeoutMs', options.timeoutMs ?? JOIN_TIMEOUT_MS, { min: 1, max: 0x7fff_ffff });
     if (!(await this.#seeds.ready(timeoutMs, signal))) throw noSeedError(this.#addresses, timeoutMs);
@@ -84,7 +81,7 @@ export class GroupMember extends Membership {
     const failed = this.members().flatMap(({ name, state }) => (state === 'failed' ? [name] : []));
     if (rotation.isDone && failed.length > 0) {
       const problem = `the new secret has not reached the failed members (${failed.join(', ')})`;
-      warn(this.#logging, 'unreachable', `${problem}; if they still run, restart them with it`);
+      this.reporter.warn('unreachable', `${problem}; if they still run, restart them with it`);
     }
     return rotation;
   }

@@ -68,13 +68,12 @@ export async function openMembership(options: OpenMembershipOptions): Promise<Gr
     cluster,
     secret: options.secret, // present even if unset, so that the transport refuses to listen beyond loopback without it
   });
-  try {
-    const { host, port } = parseAddress('address', transport.address);
-    const isSpecificIp = isIP(host) > 0 && host !== '0.0.0.0' && host !== '::';
-    const gpid = localGpid({ ip: isSpecificIp ? host : findIp(), port });
-    return new GroupMember({ ...pickOptions(options, MEMBERSHIP_KEYS), transport, gpid }, seeds, stopOnSignals);
-  } catch (error) {
-    await transport.close();
-    throw error;
-  }
+  await using stack = new AsyncDisposableStack();
+  stack.use(transport);
+  const { host, port } = parseAddress('address', transport.address);
+  const isSpecificIp = isIP(host) > 0 && host !== '0.0.0.0' && host !== '::';
+  const gpid = localGpid({ ip: isSpecificIp ? host : findIp(), port });
+  const member = new GroupMember({ ...pickOptions(options, MEMBERSHIP_KEYS), transport, gpid }, seeds, stopOnSignals);
+  stack.move();
+  return member;
 }

@@ -5,20 +5,15 @@
 import { parseAddress } from '../../../base/core/address.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { throwIfInterrupted } from '../../../base/core/interruption.ts';
 import { isRecord } from '../../../base/core/members.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkLiveList } from '../../../base/core/options.ts';
 import { systemClock, systemRandom } from '../../../base/core/system.ts';
-import {
-  backOffMs,
-  sleepInBackground,
-  waitAtMost,
-  WakeablePause,
-  withAnySignal,
-  withTimeout,
-} from '../../../base/waiting/index.ts';
+import { backOffMs, sleepInBackground, WakeablePause, withTimeout, PendingCalls } from '../../../base/waiting/index.ts';
 import type { GossipTransport } from '../../../io/transport/gossip/transport.ts';
 import { JOIN_TIMEOUT_MS } from '../join-errors.ts';
+import { waitWhileOpen } from '../join-progress.ts';
 import type { Membership } from '../membership.ts';
 import { isLive } from '../member.ts';
 
@@ -75,7 +70,7 @@ export class Seeds {
   readonly #transport: Pick<GossipTransport, 'id' | 'identify' | 'resolverOf'>;
   readonly #platform: Platform;
   readonly #statuses = new Map<string, SeedStatus>();
-  readonly #waiters = new Set<PromiseWithResolvers<true>>();
+  readonly #waiters = new PendingCalls();
   /**
    * Whether `ready` was called. If so, the program learns of unreachable seeds from that call, and no error is reported
    * in the background.
@@ -118,20 +113,14 @@ export class Seeds {
    */
   async ready(timeoutMs: number, callerSignal?: AbortSignal): Promise<boolean> {
     const { ended } = this.#membership;
-    ended.throwIfAborted();
+    throwIfInterrupted(ended);
     this.#wasReadyCalled = true;
-    const answer = Promise.withResolvers<true>();
-    this.#waiters.add(answer);
-    this.#settleWaiters();
-    try {
-      const limit = { clock: this.#platform.clock, timeoutMs };
-      return (
-        (await withAnySignal([ended, callerSignal], (signal) => waitAtMost({ ...limit, signal }, answer.promise))) ??
-        false
-      );
-    } finally {
-      this.#waiters.delete(answer);
-    }
+    const wait = (signal: AbortSignal): Promise<true | undefined> => {
+      const answer = this.#waiters.until({ clock: this.#platform.clock, timeoutMs, signal }, () => true as const);
+      this.#settleWaiters();
+      return answer;
+    };
+    return (await waitWhileOpen(ended, callerSignal, wait)) ?? false;
   }
 
   /** Whether a seed has answered, or all of them are this process. */
@@ -144,10 +133,8 @@ export class Seeds {
     const isReady = this.#isReady;
     if (isReady) this.#membership.joinProgress.complete();
     const error = [...this.#statuses.values()].find((status) => typeof status === 'object');
-    for (const { resolve, reject } of this.#waiters) {
-      if (isReady) resolve(true);
-      else if (error !== undefined) reject(error);
-    }
+    if (isReady) this.#waiters.check();
+    else if (error !== undefined) this.#waiters.rejectAll(error);
   }
 
   async #joinAndWatch(address: string): Promise<void> {

@@ -3,12 +3,11 @@ import type { Journal } from '../../../base/core/journal.ts';
 import type { ListedMember } from '../../../base/core/members.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { resolveLogOption, resolveOnError, type ReportOptions } from '../../../base/core/report.ts';
+import type { ReportOptions } from '../../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../../base/core/system.ts';
 import type { Channel, Transport } from '../../../base/core/transport.ts';
-import { checkMethods } from '../../../io/driver/check-methods.ts';
 import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.ts';
-import type { NodeOptions } from '../../../io/driver/node-options.ts';
+import { type NodeOptions, resolveReporting, type Reporting } from '../../../io/driver/node-options.ts';
 import { checkFixedMembers } from '../../../traffic/members/member-list.ts';
 import { isMemberSource, type Members, type MemberSource } from '../../../traffic/members/member-source.ts';
 import type { MergeShape } from '../state.ts';
@@ -63,7 +62,7 @@ export interface MergeReplicaOptions<Shape extends MergeShape> extends Pick<Node
 }
 
 /** {@link MergeReplicaOptions}, validated and with defaults applied. */
-export interface ResolvedMergeOptions<Shape extends MergeShape> extends ReportOptions {
+export interface ResolvedMergeOptions<Shape extends MergeShape> extends Reporting {
   readonly shape: Shape;
   readonly transport: Transport;
   readonly channel: Channel;
@@ -92,8 +91,6 @@ export function resolveMergeOptions<Shape extends MergeShape>(
 ): ResolvedMergeOptions<Shape> {
   const { transport, journal, members } = options;
   checkOptionKeys('openMergeReplica', options, OPTION_KEYS);
-  checkMethods('transport', transport, ['channel'], 'a Transport: see openTcpTransport');
-  if (journal !== undefined) checkMethods('journal', journal, ['append'], 'a Journal: see openFileJournal');
   const group = checkGroup(options.group ?? 'merge');
   const channel = transport.channel(group);
   return {
@@ -109,7 +106,6 @@ export function resolveMergeOptions<Shape extends MergeShape>(
     maxMessageBytes: Math.min(maxPayloadBytes(channel), MAX_MESSAGE_BYTES),
     maxTransportBytes: Math.min(maxPayloadBytes(channel), MAX_TRANSPORT_BYTES),
     maxIncomingBytes: checkNumber('maxIncomingBytes', options.maxIncomingBytes ?? 1024 ** 3, { min: 1 }),
-    log: resolveLogOption(options),
-    onError: resolveOnError(options),
+    ...resolveReporting(options),
   };
 }

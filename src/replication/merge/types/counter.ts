@@ -69,8 +69,7 @@ export class MergedCounter {
     const parts = new CounterParts(this.#location.entries);
     let value = 0;
     for (const subtotal of parts.subtotals.values()) value += parts.remaining(subtotal);
-    if (!Number.isSafeInteger(value))
-      this.#location.replica.store.warnOnce(OVERFLOW_WARNING, 'overflow', () => OVERFLOW_WARNING);
+    if (!Number.isSafeInteger(value)) this.#location.replica.store.warner.warnOnce('overflow', OVERFLOW_WARNING);
     return value;
   }
 

@@ -194,7 +194,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * @throws The signal's reason when the signal aborts; the command may still be applied
    */
   async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
-    checkCallOptions('propose', options, 'signal', this.#options);
+    checkCallOptions('propose', options, 'signal', this.#options.reporter);
     return this.#host.requireOpen().propose(command, options);
   }
 
@@ -206,7 +206,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
    * @throws The signal's reason when the signal aborts
    */
   async read(options?: CallOptions): Promise<void> {
-    checkCallOptions('read', options, 'signal', this.#options);
+    checkCallOptions('read', options, 'signal', this.#options.reporter);
     return this.#host.requireOpen().reads.read(options);
   }
 

@@ -3,10 +3,10 @@ import { ClosedError, isQuorateError, OverloadedError, QuorateError, type Outcom
 import type { FixedMembers } from '../../../base/core/members.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkBoolean, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { reporter, type ReportOptions } from '../../../base/core/report.ts';
+import type { ReportOptions } from '../../../base/core/report.ts';
 import { systemSeed } from '../../../base/core/system.ts';
 import type { Channel } from '../../../base/core/transport.ts';
-import { onDeadline, sleepInBackground } from '../../../base/waiting/index.ts';
+import { onDeadline, sleepInBackground, checkSignal, Lifetime, PendingCalls } from '../../../base/waiting/index.ts';
 import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.ts';
 import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
 import { maxPayloadBytes, newIdentity, requireJournalOwner } from '../../../io/driver/group.ts';
@@ -15,9 +15,10 @@ import type { OptionGuard } from '../../../io/driver/option-guard.ts';
 import type { Member } from '../../../io/driver/members.ts';
 import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
 import {
-  checkReporting,
   resolveNodeOptions as resolveCommon,
   type NodeOptions,
+  resolveReporting,
+  type Reporting,
 } from '../../../io/driver/node-options.ts';
 import { replayGroup } from '../../../io/driver/replay-group.ts';
 import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.ts';
@@ -66,7 +67,7 @@ const OPTION_KEYS = `transport journal clock group onError log members newCluste
   attemptMs inquiryMs seed`;
 
 /** {@link PaxosNodeOptions} after validation, with the defaults filled in. */
-interface ResolvedNodeOptions extends Required<NodeOptions>, ReportOptions {
+interface ResolvedNodeOptions extends Required<NodeOptions>, Reporting {
   readonly members: readonly Member[];
   readonly paxos: ResolvedPaxosOptions;
   readonly channel: Channel;
@@ -86,7 +87,7 @@ function resolveNodeOptions(options: PaxosNodeOptions): ResolvedNodeOptions {
   const { id } = node.transport;
   return {
     ...node,
-    ...checkReporting(options),
+    ...resolveReporting(options),
     paxos: resolveOptions({ ...options, id, members: node.members.map((member) => member.id), seed }),
     channel: node.transport.channel(node.group),
     newCluster: checkBoolean('newCluster', newCluster),
@@ -140,13 +141,13 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   readonly #voterProbe: VoterProbe;
   readonly #proposals: OpenCalls<number, OpenCall<Uint8Array>>;
   /** Calls that wait for the chosen value without proposing a value. */
-  readonly #learners = new Set<OpenCall<Uint8Array>>();
+  readonly #learners = new PendingCalls<void, Uint8Array>();
   /** A copy of the chosen value, so that callers cannot modify the machine's state. */
   #chosen: Uint8Array | null;
   #lastCallId = 0;
   #deniedBy: NodeId | null = null;
   #compacting: Promise<void> | undefined;
-  #stopping: Promise<void> | null = null;
+  readonly #lifetime = new Lifetime('the node');
 
   /**
    * Recovers from the journal and starts the node. A node with an empty journal takes part once all other members have
@@ -213,7 +214,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     return waitUntilReady(this.#options, options, {
       driver: this.#driver,
       probe: () => {
-        if (this.#stopping !== null) throw new ClosedError('the node');
+        if (this.#lifetime.isStopping) throw new ClosedError('the node');
         if (this.#chosen !== null) return true;
         if (this.#deniedBy === null) return this.#voterProbe.probe(since);
         const cause = this.#journalLostError(this.#deniedBy, 'failed');
@@ -244,7 +245,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
    * proposal was pending
    */
   async propose(value: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
-    checkCallOptions('propose', options, 'signal', this.#options);
+    checkCallOptions('propose', options, 'signal', this.#options.reporter);
     this.#checkCall();
     checkBytes('value', value);
     const maxBytes = maxPayloadBytes(this.#options.channel);
@@ -260,19 +261,14 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   /** Resolves with the chosen value, without proposing one. There is no timeout. */
   async learn(options?: CallOptions): Promise<Uint8Array> {
-    checkCallOptions('learn', options, 'signal', this.#options);
+    checkCallOptions('learn', options, 'signal', this.#options.reporter);
     this.#checkCall();
     return this.#chosen ? copyBytes(this.#chosen) : this.#awaitValue(options);
   }
 
   async #awaitValue(options?: CallOptions): Promise<Uint8Array> {
-    let learner: OpenCall<Uint8Array> | undefined;
-    try {
-      const begin = (call: OpenCall<Uint8Array>): void => void this.#learners.add((learner = call));
-      return await openCall(Infinity, options, begin, this.#options.clock);
-    } finally {
-      if (learner !== undefined) this.#learners.delete(learner);
-    }
+    const limit = { clock: this.#options.clock, signal: checkSignal(options?.signal) };
+    return (await this.#learners.until(limit, (value) => copyBytes(value)))!;
   }
 
   /** Returns the current status of this node. */
@@ -297,7 +293,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
    * `callTimeoutMs` reject with outcome `unknown`. A second call waits for the same stop.
    */
   async stop(): Promise<void> {
-    return (this.#stopping ??= this.#stop());
+    return this.#lifetime.stop(() => this.#stop());
   }
 
   /** Waits for pending proposals. The deadline and the node's closing error (`driver.over`) end the wait silently. */
@@ -323,7 +319,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
 
   /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await (this.#stopping ?? this.close());
+    await this.#lifetime.dispose(this);
   }
 
   get #pendingCalls(): number {
@@ -334,13 +330,14 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   #compact(guard: OptionGuard): void {
     const { journal, group } = this.#options;
     this.#compacting = compactDecision(journal, group, this.#state, guard).catch((error: unknown) => {
-      if (!isQuorateError(error, 'closed')) reporter(this.#options, 'the checkpoint of a Paxos decision failed')(error);
+      if (!isQuorateError(error, 'closed'))
+        this.#options.reporter.failures('the checkpoint of a Paxos decision failed')(error);
     });
   }
 
   #checkCall(): void {
     this.#driver.requireOpen();
-    if (this.#stopping !== null) throw new ClosedError('the node');
+    if (this.#lifetime.isStopping) throw new ClosedError('the node');
     const { maxPendingCalls } = this.#options;
     if (this.#pendingCalls >= maxPendingCalls) throw new OverloadedError('the number of calls', maxPendingCalls);
   }
@@ -350,7 +347,8 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     if (this.#chosen !== null) return; // the machine repeats the output for each late proposal
     const value = copyBytes(output.value);
     this.#chosen = value;
-    for (const call of [...this.#proposals.takeAll(), ...this.#learners]) call.resolve(copyBytes(value));
+    for (const call of this.#proposals.takeAll()) call.resolve(copyBytes(value));
+    this.#learners.check(undefined, value);
     callListeners(() => this.emit('chosen', copyBytes(value)));
   }
 
@@ -358,7 +356,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
     this.#deniedBy = by;
     const neverTried = this.#state.attempts === 0;
     this.#proposals.rejectAll(this.#journalLostError(by, neverTried ? 'failed' : 'unknown'));
-    const report = reporter(this.#options, 'a Paxos node does not take part');
+    const report = this.#options.reporter.failures('a Paxos node does not take part');
     callListeners(() => this.emit('denied', by) || report(this.#journalLostError(by, 'failed')));
   }
 
@@ -370,7 +368,7 @@ export class PaxosNode extends Emitter<PaxosNodeEvents> implements AsyncDisposab
   #handleClosed(reason: Error): void {
     this.#proposals.rejectAll(reason);
     this.#proposals.close();
-    for (const call of this.#learners) call.reject(reason);
+    this.#learners.rejectAll(reason);
   }
 }
 

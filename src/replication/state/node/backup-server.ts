@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { SourceFile } from '../../../io/storage/file/attached.ts';
 import { collectBackupSource, type BackupSource } from '../../../io/storage/file/backup.ts';
 import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
@@ -42,7 +43,7 @@ export class BackupServer {
   readonly #chunkBytes: number;
   readonly #openBackups = new Map<string, OpenBackup>();
   #openingCount = 0;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the member');
 
   constructor(journal: FileJournal, clock: Clock, maxFrameBytes = Infinity) {
     this.#chunkBytes = Math.min(CHUNK_BYTES, Math.floor(maxFrameBytes / 2));
@@ -70,7 +71,7 @@ export class BackupServer {
       const source = await collectBackupSource(journal);
       this.#openBackups.set(id, { source, close: () => files.close(), cancelExpiry: () => {} });
       const { groups } = await buildReport(journal, files);
-      if (this.#isClosed) throw new QuorateError('not-served', 'the member is being closed; ask another one');
+      if (this.#lifetime.isClosed) throw new QuorateError('not-served', 'the member is being closed; ask another one');
       this.#touch(id);
       return { id, metadata: source.metadata, files: source.files.map(({ name, bytes }) => ({ name, bytes })), groups };
     } catch (error) {
@@ -111,7 +112,7 @@ export class BackupServer {
 
   /** Aborts the backups in progress. */
   async close(): Promise<void> {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     await Promise.all([...this.#openBackups.keys()].map((id) => this.#end(id)));
   }
 }

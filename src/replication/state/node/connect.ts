@@ -1,6 +1,7 @@
 import { parseAddress } from '../../../base/core/address.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
 import { checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { openClusterClientTransport, type TcpTransport } from '../../../io/transport/tcp.ts';
 import type { TcpTransportOptions } from '../../../io/transport/tcp/options.ts';
 import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.ts';
@@ -49,22 +50,16 @@ export async function connect<State extends AnyState>(options: ConnectOptions<St
   checkOptionKeys('connect', options, `${CONNECT_KEYS} state`);
   const { members } = options;
   const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
-  const transport = await openClientTransport(options);
-  try {
-    const settings = { ...pickOptions(options, CLIENT_KEYS), state: options.state };
+  const lifetime = new Lifetime('the client');
+  return lifetime.open(async () => {
+    const transport = lifetime.own(await openClientTransport(options));
     const client = openClientWith<State, BackupCall>(
-      { ...settings, transport, members: ids.map(([member]) => member) },
+      { ...options, transport, members: ids.map(([member]) => member) },
       (operator) => ({ backUp: (directory, backupOptions) => fetchBackup(operator, directory, backupOptions) }),
     );
-    const close = async (): Promise<void> => {
-      await client.close();
-      await transport.close();
-    };
+    const close = (): Promise<void> => client.close().then(() => lifetime.close());
     return { ...client, close, [Symbol.asyncDispose]: close };
-  } catch (error) {
-    await transport.close();
-    throw error;
-  }
+  });
 }
 
 /** Opens a transport that connects to the members and does not listen. */

@@ -2,9 +2,10 @@ import { parseAddress, type HostPort } from '../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { reporter, type Report } from '../../../base/core/report.ts';
 import { systemRandomId, systemClock } from '../../../base/core/system.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
 import { setRedirect } from '../../../io/driver/member-addresses.ts';
 import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.ts';
@@ -179,8 +180,6 @@ export function openMemberOn<State extends AnyState, Node extends ReplicaNode>(
   return openMemberWith('openMemberOn', options, openNode);
 }
 
-/** The resources that a member must close, in the order in which they were opened. */
-type Resources = { close(): Promise<void> }[];
 type OpenNode<Node> = (
   parts: NodeParts & { readonly members?: Readonly<Record<NodeId, string | null>> },
 ) => Promise<Node>;
@@ -193,70 +192,62 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
 ): Promise<MemberOn<State, Node>> {
   checkOptionKeys(callName, userOptions, `${MEMBER_KEYS} ${STATE_KEYS}`);
   const { options, set: podSet } = await resolvePodOptions(userOptions);
-  const { clock, group, reporting } = checkClientSettings(options);
+  const { clock, group, reporter, reporting } = checkClientSettings(options);
   const { members, cluster, listen } = checkMemberOptions(options);
   const { id, directory, rejoin = false, encryption } = options;
   const openFile = (): Promise<FileJournal> => openFileJournal({ directory, cluster, node: id });
   const withEncryption = (file: Journal): Journal =>
     encryption === undefined ? file : new EncryptedJournal(file, encryption);
-  const resources: Resources = [];
-  const closeAll = async (): Promise<void> => {
-    for (const part of resources.splice(0).reverse()) await part.close();
-  };
-  try {
+  const lifetime = new Lifetime('the member');
+  return lifetime.open(async () => {
     const rejoining = rejoin ? await connectForRejoin(options) : null;
-    if (rejoining !== null) resources.push(rejoining.cluster);
+    if (rejoining !== null) lifetime.own(rejoining.cluster);
     if (rejoining !== null) await checkClusterName(rejoining, directory);
     let file = await openFile();
-    resources.push({ close: () => file.close() });
+    lifetime.defer(() => file.close());
     await claimDirectory(file, { part: options.state.part ?? 'state', group });
     const isNew = rejoining !== null && !(await hasHistory(file, group));
     if (isNew) file = await removeOldIncarnation(rejoining, file).then(openFile);
     const mayDiscard = options.join === true && file.groupsWithData().length === 0;
     if (mayDiscard && (await wasStartedWithoutJoin(withEncryption(file), { ...options, group })))
       file = await discardJournal(file).then(openFile);
-    const backups = new BackupServer(file, clock, options.maxFrameBytes);
-    resources.push(backups);
+    const backups = lifetime.own(new BackupServer(file, clock, options.maxFrameBytes));
     const journal = withEncryption(file);
     // Open the transport last: requests that arrive before the replica exists get no answer, and would time out.
     const connection = pickOptions(options, TRANSPORT_KEYS);
     const tcpOptions = { ...connection, id, cluster, listen, addresses: members };
     const transport = await openTcpTransportInDomain(podSet?.domain, tcpOptions);
-    resources.push(reloadingTls(transport, options));
+    lifetime.own(reloadingTls(transport, options));
     const pendingAddresses = new Map(Object.entries(members));
     if (podSet === null)
       setRedirect(transport, options.moved === true ? preferConfigured(pendingAddresses) : refuseCopy(options));
-    const open = createNodeOpener({ ...options, cluster }, { set: podSet, openNode, resources });
+    const open = createNodeOpener({ ...options, cluster }, { set: podSet, openNode, lifetime });
     const settings = { ...options, transport, journal };
-    const replica = await openLogReplica(settings, open, { closeResources: closeAll, serveBackup: backups.serve });
-    resources.push(watchHeap(capacityOf(replica)));
+    const replica = await openLogReplica(settings, open, {
+      closeResources: () => lifetime.close(),
+      serveBackup: backups.serve,
+    });
+    lifetime.own(watchHeap(capacityOf(replica)));
     addDiskGauge(replica, directory);
     if (options.exitOnFailure === true)
-      exitOnFailure(replica.node, reporter(options, `${id} failed, so its process exits`));
+      exitOnFailure(replica.node, reporter.failures(`${id} failed, so its process exits`));
     if (rejoining !== null) {
-      const voterRejoin = rejoinAsVoter(rejoining, isNew, reporter(options, `${id} cannot rejoin yet`));
-      resources.push(voterRejoin);
-      replica.ready = readyAsVoter(replica, { ...reporting, clock, isNew, regained: voterRejoin.ended });
+      const voterRejoin = lifetime.own(rejoinAsVoter(rejoining, isNew, reporter.failures(`${id} cannot rejoin yet`)));
+      replica.ready = readyAsVoter(replica, { reporter, clock, isNew, regained: voterRejoin.ended });
     }
     if (options.moved === true) {
-      const report = reporter(options, `${id} cannot store its new address yet`);
-      resources.push(storeNewAddress(pendingAddresses, replica, { clock, report }));
+      const report = reporter.failures(`${id} cannot store its new address yet`);
+      lifetime.own(storeNewAddress(pendingAddresses, replica, { clock, report }));
     }
-    if (options.stopOnSignals === true) {
-      const release = stopOnSignals(() => replica.stop(), reporting);
-      resources.push({ close: async () => release() });
-    }
+    if (options.stopOnSignals === true) lifetime.defer(stopOnSignals(() => replica.stop(), reporting));
     return replica as MemberOn<State, Node>;
-  } catch (error) {
-    await closeAll();
-    throw error;
-  }
+  });
 }
 
 /** Returns a function that opens the node as an initial member, a joining member, or a pod of a StatefulSet. */
 function createNodeOpener<Node extends ReplicaNode>(
   options: MemberOptions & { readonly cluster: string },
-  { set: podSet, openNode, resources }: { set: PodSet | null; openNode: OpenNode<Node>; resources: Resources },
+  { set: podSet, openNode, lifetime }: { set: PodSet | null; openNode: OpenNode<Node>; lifetime: Lifetime },
 ): (parts: NodeParts) => Promise<Node> {
   const { members, directory, cluster, electionTimeoutMs = ELECTION_TIMEOUT_MS } = options;
   const { members: _, ...tuning } = pickOptions(options, RAFT_TUNING_KEYS);
@@ -267,8 +258,7 @@ function createNodeOpener<Node extends ReplicaNode>(
     const pod = await openPod({ ...parts, ...volume, set: podSet, electionTimeoutMs }, (gate) =>
       openNode({ ...tuning, ...parts, transport: gate }),
     );
-    resources.push(pod);
-    return pod.node;
+    return lifetime.own(pod).node;
   };
 }
 
@@ -312,7 +302,6 @@ function checkMemberOptions(options: MemberOptions): Required<Pick<MemberOptions
   const { members, cluster = DEFAULT_CLUSTER } = options;
   const id = checkNodeId('id', options.id);
   const allowed = "a record of addresses by id, such as { a: '10.0.0.1:4100' }";
-  checkRecord('members', members, allowed);
   if (!Object.hasOwn(members, id)) {
     throw new InvalidOptionError(
       'members',

@@ -7,7 +7,7 @@ import type { Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { warn, type LogOptions, type Report } from '../../../base/core/report.ts';
+import type { Report, Warner } from '../../../base/core/report.ts';
 import { sleep, withTimeout } from '../../../base/waiting/index.ts';
 import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
 import { buildReport, withFrozenJournal } from '../../../io/storage/file/inspect.ts';
@@ -123,7 +123,8 @@ export function rejoinAsVoter(member: RejoiningMember, isNew: boolean, report: R
   return { ended: attempts.ended, close: () => attempts.close().then(() => closed) };
 }
 
-interface RejoinProgress extends LogOptions {
+interface RejoinProgress {
+  readonly reporter: Warner;
   readonly clock: Clock;
   /** Whether the member started empty. The log that it fetches still lists its previous incarnation as a voter. */
   readonly isNew: boolean;
@@ -155,7 +156,10 @@ export function readyAsVoter(
       );
     } catch (error) {
       if (signal?.aborted === true || !(error instanceof TimeoutError)) throw error;
-      warn(rejoining, 'not-ready', `${id} serves calls, but does not vote yet; stop no other member until it does`);
+      rejoining.reporter.warn(
+        'not-ready',
+        `${id} serves calls, but does not vote yet; stop no other member until it does`,
+      );
     }
   };
 }

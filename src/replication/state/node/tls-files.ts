@@ -7,7 +7,7 @@ import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { INTERNALS } from '../../../base/core/copies.ts';
 import { normalizePem } from '../../../base/core/pem.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
-import { warn, type LogOptions } from '../../../base/core/report.ts';
+import { type LogOptions, Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
 import type { TcpTransport } from '../../../io/transport/tcp.ts';
 import type { TlsOptions } from '../../../io/transport/tcp/tls-options.ts';
@@ -34,7 +34,7 @@ const WARN_AFTER_FAILURES = 10;
 export class TlsReloader {
   readonly #files: TlsFiles;
   readonly #apply: (contents: Contents) => void;
-  readonly #logging: LogOptions;
+  readonly #reporter: Reporter;
   #lastRead: Contents | undefined;
   #lastApplied: Contents | undefined;
   #failures = 0;
@@ -45,7 +45,7 @@ export class TlsReloader {
   constructor(files: TlsFiles, apply: (contents: Contents) => void, options: Options = {}) {
     this.#files = files;
     this.#apply = apply;
-    this.#logging = options;
+    this.#reporter = new Reporter(options);
     this.stop = every(options.clock ?? systemClock, POLL_MS, () => this.poll());
   }
 
@@ -68,7 +68,7 @@ export class TlsReloader {
       if (++this.#failures !== WARN_AFTER_FAILURES) return;
       const paths = Object.values(this.#files).filter(Boolean).join(', ');
       const message = `${reasonOf(cause)}; check ${paths}. The previous certificates stay in use`;
-      warn(this.#logging, 'invalid-option', `certificates were not renewed: ${message}`);
+      this.#reporter.warn('invalid-option', `certificates were not renewed: ${message}`);
     } finally {
       this.#isReading = false;
     }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../../base/core/clock.ts';
 import type { Report } from '../../../base/core/report.ts';
-import { retryForever } from '../../../base/waiting/index.ts';
+import { retryForever, Lifetime } from '../../../base/waiting/index.ts';
 
 /** A handle to a retry loop in the background. */
 export interface RetryHandle {
@@ -16,9 +16,9 @@ export function retryUntilDone(
   attempt: (signal: AbortSignal) => Promise<void>,
   report: Report,
 ): RetryHandle {
-  const controller = new AbortController();
-  const { signal } = controller;
+  const lifetime = new Lifetime('the retry loop');
+  const { signal } = lifetime;
   const options = { backoffMs: 500, maxBackoffMs: 10_000, clock, signal };
   const ended = retryForever(options, () => attempt(signal), report).catch(() => {}); // rejects only after `close`
-  return { ended, close: () => (controller.abort(), ended) };
+  return { ended, close: () => lifetime.close(() => ended) };
 }

@@ -5,9 +5,9 @@
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { reporter, warn, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
 import type { Channel, Transport } from '../../../base/core/transport.ts';
-import { sleepInBackground, WakeablePause, withTimeout } from '../../../base/waiting/index.ts';
+import { sleepInBackground, WakeablePause, withTimeout, Lifetime } from '../../../base/waiting/index.ts';
 import { setRedirect } from '../../../io/driver/member-addresses.ts';
 import { inOrder } from '../../../io/driver/members.ts';
 import { isSameDomain } from '../../../io/transport/stream/hello.ts';
@@ -70,17 +70,15 @@ export async function openPod<Node extends { close(): Promise<void> }>(
   const gate = new GatedTransport(options.transport);
   for (const transport of [options.transport, gate])
     setRedirect(transport, (stored) => withinDomain(options.set, stored));
-  const node = await openNode(gate);
-  try {
+  const lifetime = new Lifetime('the pod');
+  const node = lifetime.own(await openNode(gate));
+  return lifetime.open(async () => {
     // The node must be able to bootstrap a cluster (`found`), and must not be a primary-backup node (`promote`).
     if (!('found' in node) || 'promote' in node)
       throw new InvalidOptionError('statefulSet', 'given', 'left out, unless the member runs Raft or Zab');
     const pod = new Pod(options, node as unknown as PodNode, gate, storedVolume);
     return { node, close: () => pod.close() };
-  } catch (error) {
-    await node.close();
-    throw error;
-  }
+  });
 }
 
 /**
@@ -94,10 +92,11 @@ class Pod implements MembershipManager {
   readonly #node: PodNode;
   readonly #gate: GatedTransport;
   readonly #channel: Channel;
+  readonly #reporter: Reporter;
   readonly #report: Report;
   /** The last hello from each pod; at most 64 entries. */
   readonly #hellos = new Map<NodeId, Hello & { readonly at: number }>();
-  readonly #closeController = new AbortController();
+  readonly #lifetime = new Lifetime('the pod');
   readonly #pause: WakeablePause;
   readonly #cleanups: Cancel[];
   readonly #running: Promise<void>;
@@ -112,7 +111,8 @@ class Pod implements MembershipManager {
     const { transport, group, clock, electionTimeoutMs } = (this.#options = options);
     this.#node = node;
     this.#gate = gate;
-    this.#report = reporter(options, `the pod ${transport.id} needs attention`);
+    this.#reporter = new Reporter(options);
+    this.#report = this.#reporter.failures(`the pod ${transport.id} needs attention`);
     this.#pause = new WakeablePause(clock);
     this.#volume = reconcileVolume(storedVolume, node.status().lastIndex, options.newVolumeId);
     this.#isStored = this.#volume === storedVolume;
@@ -137,7 +137,7 @@ class Pod implements MembershipManager {
   }
 
   close(): Promise<void> {
-    this.#closeController.abort();
+    void this.#lifetime.close();
     for (const stop of this.#cleanups) stop();
     return this.#running;
   }
@@ -178,7 +178,7 @@ class Pod implements MembershipManager {
   }
 
   async #run(): Promise<void> {
-    const { signal } = this.#closeController;
+    const { signal } = this.#lifetime;
     while (!signal.aborted && this.#node.status().failed === null) {
       await this.#reconcile().catch(this.#report);
       await this.#pause.wait(HELLO_INTERVAL_FACTOR * this.#options.electionTimeoutMs, signal);
@@ -226,7 +226,7 @@ class Pod implements MembershipManager {
     const volume = { id: this.#volume.id, founding: initialVolumes };
     if (initialVolumes.includes(volume.id) && !(await this.#bootstrap(initialVolumes))) return;
     await this.#options.store.write(volume);
-    if (this.#closeController.signal.aborted) return;
+    if (this.#lifetime.isClosed) return;
     this.#volume = volume;
     this.#gate.open(clusterOf(initialVolumes));
     this.#sendHellos();
@@ -250,7 +250,7 @@ class Pod implements MembershipManager {
    */
   async #bootstrap(initialVolumes: InitialVolumes): Promise<boolean> {
     const { set, clock, electionTimeoutMs } = this.#options;
-    const { signal } = this.#closeController;
+    const { signal } = this.#lifetime;
     this.#node.found(inOrder(firstPods(set, initialVolumes.length).map((id) => ({ id, address: addressOf(set, id) }))));
     while (this.#node.status().storedIndex === 0) {
       if (signal.aborted || this.#node.status().failed !== null) return false;
@@ -261,26 +261,26 @@ class Pod implements MembershipManager {
 
   #isLeaderInTerm(term: number): boolean {
     const status = this.#node.status();
-    return status.role === 'leader' && status.term === term && !this.#closeController.signal.aborted;
+    return status.role === 'leader' && status.term === term && !this.#lifetime.isClosed;
   }
 
   async #applyStep(step: PodStep, term: number): Promise<void> {
     const { set, clock, electionTimeoutMs, log, onError } = this.#options;
     const wasMember = Object.hasOwn(this.#node.status().addresses, step.id);
-    const limit = { clock, timeoutMs: STEP_TIMEOUT_FACTOR * electionTimeoutMs, signal: this.#closeController.signal };
+    const limit = { clock, timeoutMs: STEP_TIMEOUT_FACTOR * electionTimeoutMs, signal: this.#lifetime.signal };
     try {
       await withTimeout({ ...limit, what: `the membership change for ${step.id}` }, (signal) =>
         applyMembershipStep(step, this.#node, set, signal),
       );
     } catch (error) {
-      if (!this.#closeController.signal.aborted && !isExpectedError(error)) this.#report(error);
+      if (!this.#lifetime.isClosed && !isExpectedError(error)) this.#report(error);
       return;
     }
     if (step.type !== 'welcome' || !this.#isLeaderInTerm(term)) return;
     // Warn that the pod lost its log. This is not a failure, so `onError` is not called. A program with `onError` but
     // no `log` gets nothing, since it expects no process warnings.
     if (wasMember && (log !== undefined || onError === undefined))
-      warn(this.#options, 'journal-lost', `${step.id} came back without its log, and joins as a new member`);
+      this.#reporter.warn('journal-lost', `${step.id} came back without its log, and joins as a new member`);
     const welcome: Welcome = { type: 'welcome', volume: { id: step.volume, founding: this.#volume.founding } };
     this.#channel.send(step.id, welcome);
   }

@@ -3,8 +3,8 @@
  * probe (`READ`) detects a dead member or a lost request, and the polls are then sent again.
  */
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { reporter, type Report, type ReportOptions } from '../../../base/core/report.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { Report, Reporter } from '../../../base/core/report.ts';
 import {
   checkSignal,
   onAbort,
@@ -12,6 +12,7 @@ import {
   sleepInBackground,
   holdProcessUntil,
   withAnySignal,
+  Lifetime,
 } from '../../../base/waiting/index.ts';
 import { checkCallOptions } from '../../../io/requests/call-options.ts';
 import type { RequestOptions } from '../../../io/requests/request.ts';
@@ -77,7 +78,7 @@ export interface WatchesOptions {
   readonly random: () => number;
   readonly callTimeoutMs: number;
   readonly maxWatches: number;
-  readonly reporting: ReportOptions;
+  readonly reporter: Reporter;
   /** Sends a request to a member, without retries. */
   readonly ask: (request: WatchRequest | typeof READ, options: RequestOptions, call: RetriedCall) => Promise<unknown>;
   /** The member to which requests currently go. */
@@ -108,17 +109,17 @@ export class Watches {
   /** When a probe last succeeded. */
   #healthyAt = -Infinity;
   #reportedAt = -Infinity;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the client of the state');
 
   constructor(options: WatchesOptions) {
     this.#options = options;
-    this.#report = reporter({ clock: options.clock, ...options.reporting }, 'a watch gets no answer');
+    this.#report = options.reporter.failures('a watch gets no answer');
   }
 
   /** See {@link WatchQuery}. */
   open(name: string, args: readonly unknown[] = [], options: WatchOptions = {}): QueryWatch<unknown> {
     const { definition } = this.#options;
-    checkCallOptions('watch', options, 'signal', this.#options.reporting);
+    checkCallOptions('watch', options, 'signal', this.#options.reporter);
     const signal = checkSignal(options.signal);
     const queries = Object.keys(definition.queries as object);
     if (!queries.includes(name))
@@ -131,7 +132,7 @@ export class Watches {
   follow(name: string, args: readonly unknown[], signal: AbortSignal | undefined): QueryWatch<unknown> {
     const { maxWatches, clock } = this.#options;
     const call = checkWatchedCall(encodeCall({ name, args }));
-    if (this.#isClosed) throw new ClosedError('the client of the state');
+    this.#lifetime.requireOpen();
     if (this.#openWatches.size >= maxWatches) throw tooManyWatches('this process', maxWatches);
     if (this.#openWatches.size === 0) this.#stopProbing = every(clock, PROBE_MS, () => this.#probe());
     const watch: Watch = new Watch(
@@ -229,7 +230,7 @@ export class Watches {
 
   /** Ends all watches. */
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
     for (const watch of this.#openWatches) void watch.return();
   }
 }
@@ -238,7 +239,7 @@ export class Watches {
 class Watch implements QueryWatch<unknown> {
   readonly #ask: (digest: string | null, closed: AbortSignal) => Promise<WatchAnswer>;
   readonly #onEnded: () => void;
-  readonly #closeController = new AbortController();
+  readonly #lifetime = new Lifetime('the watch');
   readonly #unwatch: Cancel | undefined;
   #digest: string | null = null;
   /** The error that the next read throws. */
@@ -261,7 +262,7 @@ class Watch implements QueryWatch<unknown> {
   }
 
   async #read(): Promise<IteratorResult<unknown, undefined>> {
-    const { signal } = this.#closeController;
+    const { signal } = this.#lifetime;
     try {
       while (!signal.aborted) {
         const { digest, result } = await this.#ask(this.#digest, signal);
@@ -292,10 +293,10 @@ class Watch implements QueryWatch<unknown> {
   }
 
   #end(failure: { readonly reason: unknown } | null): void {
-    if (this.#closeController.signal.aborted) return;
+    if (this.#lifetime.isClosed) return;
     this.#failure = failure;
     this.#unwatch?.();
-    this.#closeController.abort(new ClosedError('the watch'));
+    void this.#lifetime.close();
     this.#onEnded();
   }
 }

@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { NodeId } from '../../../../base/core/node-id.ts';
 import { reasonOf } from '../../../../base/core/reason.ts';
 import { systemClock } from '../../../../base/core/system.ts';
-import { withTimeout } from '../../../../base/waiting/index.ts';
+import { withTimeout, Lifetime } from '../../../../base/waiting/index.ts';
 import type { StreamRefusal } from '../../stream/byte-stream.ts';
 import type { CheckedStreamOptions } from '../../stream/options.ts';
 import { ConnectionRefusedError } from '../../stream/refusal.ts';
@@ -18,7 +18,7 @@ export class Admission {
   readonly #options: CheckedStreamOptions;
   /** The failure reported last, until a peer is admitted. Refused peers keep redialing, and would flood the log. */
   #lastFailure: string | null = null;
-  #isClosed = false;
+  readonly #lifetime = new Lifetime('the transport');
 
   constructor(admit: Admit, options: CheckedStreamOptions) {
     this.#admit = admit;
@@ -35,7 +35,7 @@ export class Admission {
 
   /** Stops reporting, since a call that is still running may fail only because the program is shutting down. */
   close(): void {
-    this.#isClosed = true;
+    void this.#lifetime.close();
   }
 
   async #ask(request: IncomingMessage, id: NodeId, remote: string): Promise<StreamRefusal | null> {
@@ -53,7 +53,7 @@ export class Admission {
       return null;
     } catch (cause) {
       const detail = `the option admit failed: ${reasonOf(cause)}`;
-      if (detail !== this.#lastFailure && !this.#isClosed)
+      if (detail !== this.#lastFailure && !this.#lifetime.isClosed)
         this.#options.report(new ConnectionRefusedError('admit-failed', `${id} at ${remote}`, detail, cause));
       this.#lastFailure = detail;
       return { reason: 'admit-failed', detail };

@@ -3,7 +3,7 @@ import { Server as HttpsServer } from 'node:https';
 import type { HostPort } from '../../../../base/core/address.ts';
 import { InvalidOptionError } from '../../../../base/core/errors.ts';
 import type { NodeId } from '../../../../base/core/node-id.ts';
-import { checkList, checkOptionKeys } from '../../../../base/core/options.ts';
+import { checkList, checkOptionKeys, checkFunction } from '../../../../base/core/options.ts';
 import { refuseUnsetSecret } from '../../secrets.ts';
 import { checkStreamOptions, checkMilliseconds, STREAM_KEYS, type CheckedStreamOptions } from '../../stream/options.ts';
 import { checkListen } from '../../tcp/address.ts';
@@ -105,7 +105,7 @@ export function checkWebSocketOptions(options: WebSocketNodeTransportOptions): C
     stream: checkStreamOptions(options, checkAddress, PING_INTERVAL_MS),
     ...where,
     origins: checkOrigins(options.origins ?? []),
-    admit: options.admit === undefined ? undefined : options.admit,
+    admit: options.admit === undefined ? undefined : checkFunction('admit', options.admit), // `null` must not admit everyone
     tls: tls === undefined ? null : checkTls(id, tls, listen !== null && !('server' in listen)),
     keepAliveMs: checkMilliseconds('keepAliveMs', options.keepAliveMs ?? 10_000, 0),
     WebSocket: WebSocket ?? null,

@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../../../../base/core/clock.ts';
-import { checkSignal } from '../../../../base/waiting/index.ts';
+import { checkSignal, Lifetime } from '../../../../base/waiting/index.ts';
 import type { CallOptions } from '../../../../io/requests/call-options.ts';
 import { openCall, type OpenCall } from '../../../../io/requests/open-calls.ts';
 
@@ -28,7 +28,7 @@ export class BlockedCallers {
   #batchSize = 1;
   /** Cancels the timer that releases the next batch of callers; `null` while no release is scheduled. */
   #cancelTimer: Cancel | null = null;
-  #closed = false;
+  readonly #lifetime = new Lifetime('the node');
 
   constructor(options: BlockedCallersOptions) {
     this.#options = options;
@@ -54,7 +54,7 @@ export class BlockedCallers {
 
   /** Called when work has finished. Starts releasing callers if there is capacity again. */
   drained(): void {
-    if (this.#closed || this.#options.isFull()) return;
+    if (this.#lifetime.isClosed || this.#options.isFull()) return;
     if (this.#isRefusing) {
       this.#isRefusing = false;
       this.#options.drained();
@@ -63,7 +63,7 @@ export class BlockedCallers {
   }
 
   #scheduleRelease(count: number): void {
-    if (this.#closed) return;
+    if (this.#lifetime.isClosed) return;
     this.#cancelTimer?.();
     this.#batchSize = count;
     this.#cancelTimer = this.#options.clock.after(1, () => this.#release());
@@ -82,7 +82,7 @@ export class BlockedCallers {
 
   /** Rejects all waiting callers. */
   close(reason: unknown): void {
-    this.#closed = true;
+    void this.#lifetime.close();
     this.#cancelTimer?.();
     for (const call of this.#waiters) call.reject(reason);
     this.#waiters.clear();

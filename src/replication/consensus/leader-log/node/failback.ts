@@ -2,7 +2,7 @@
 import type { Clock } from '../../../../base/core/clock.ts';
 import { checkNodeId, type NodeId } from '../../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../../../base/core/options.ts';
-import { reporter, createWarnOnce, type ReportOptions } from '../../../../base/core/report.ts';
+import { reporter, type Reporter } from '../../../../base/core/report.ts';
 import type { LeaderLogState } from '../state.ts';
 import type { LeaderLogStatus } from './status.ts';
 
@@ -56,7 +56,8 @@ interface FailbackHost {
   heartbeat(): Promise<void>;
 }
 
-interface FailbackSettings extends ReportOptions {
+interface FailbackSettings {
+  readonly reporter: Reporter;
   readonly clock: Clock;
   readonly failback: Required<FailbackOptions> | null;
   readonly tuning: { readonly electionTimeoutMs: number };
@@ -87,21 +88,20 @@ export async function runFailback(
   appliedIndex = (): number => Infinity,
 ): Promise<void> {
   if (settings.failback === null) return;
-  const { clock } = settings;
+  const { clock, reporter } = settings;
   const { to, afterMs } = settings.failback;
   const { electionTimeoutMs } = settings.tuning;
-  const report = reporter(settings, `the failback to ${to} failed`);
+  const report = reporter.failures(`the failback to ${to} failed`);
   const health = new FollowerHealth(to, electionTimeoutMs);
   const isOpen = (): boolean => host.driver.over === null;
   let retryAt = -Infinity;
-  const warnOnce = createWarnOnce(settings);
   while (isOpen()) {
     await host.heartbeat();
     const status = node.status();
     if (status.leader !== status.id) continue;
     if (!status.members.includes(to) && !status.learners.includes(to)) {
       const message = `failback.to is ${to}, but the voters are ${status.members.join(', ')}; name one of them, or add ${to}`;
-      warnOnce(`failback ${to}`, 'invalid-option', () => message);
+      reporter.warnOnce('invalid-option', `failback ${to}`, () => message);
     }
     const dueAt = Math.max(health.healthySince(status, appliedIndex(), clock.now()) + afterMs, retryAt);
     if (clock.now() < dueAt || status.changing || status.transferringTo !== null) continue;

@@ -1,10 +1,9 @@
 import type { Clock } from '../../../../base/core/clock.ts';
 import { isQuorateError, QuorateError } from '../../../../base/core/errors.ts';
 import { asInterruption, asRefusal } from '../../../../base/core/interruption.ts';
-import { checkSignal, withAnySignal } from '../../../../base/waiting/index.ts';
+import { checkSignal, withAnySignal, PendingCalls } from '../../../../base/waiting/index.ts';
 import { isExpectedError } from '../../../../io/driver/node-events.ts';
 import type { CallOptions } from '../../../../io/requests/call-options.ts';
-import { openCall, type OpenCall } from '../../../../io/requests/open-calls.ts';
 import type { LeaderLogCommand } from '../commands.ts';
 import type { LeaderLogState } from '../state.ts';
 
@@ -65,7 +64,7 @@ interface Tenure {
  */
 export class LeadershipManager<Result> {
   readonly #host: LeadershipHost<Result>;
-  readonly #waiters = new Set<OpenCall<void>>();
+  readonly #waiters = new PendingCalls();
   #current: Tenure | null = null;
   /** The tenure whose updates are being batched into one proposal. */
   #batchingTenure: Tenure | null = null;
@@ -79,25 +78,16 @@ export class LeadershipManager<Result> {
   /** Waits until this node leads, no other tenure is open, and the state machine has applied all earlier entries. */
   async lead({ signal: rawSignal }: CallOptions = {}): Promise<Leadership<Result>> {
     const signal = checkSignal(rawSignal);
-    const { state } = this.#host;
+    const { state, clock } = this.#host;
     for (;;) {
       signal?.throwIfAborted();
       this.#host.requireAccepting();
       if (state.role !== 'leader' || this.#current !== null) {
-        await this.#nextChange(signal);
+        await this.#waiters.until({ clock, signal }, () => true);
         continue;
       }
       const tenure = (this.#current = { epoch: state.currentTerm, controller: new AbortController(), lastId: 0 });
       if (await this.#settle(tenure, signal)) return this.#createHandle(tenure);
-    }
-  }
-
-  async #nextChange(signal: AbortSignal | undefined): Promise<void> {
-    let waiting: OpenCall<void> | undefined;
-    try {
-      await openCall<void>(Infinity, { signal }, (call) => this.#waiters.add((waiting = call)), this.#host.clock);
-    } finally {
-      this.#waiters.delete(waiting!);
     }
   }
 
@@ -174,12 +164,12 @@ export class LeadershipManager<Result> {
     const tenure = this.#current;
     if (tenure !== null && (role !== 'leader' || currentTerm !== tenure.epoch))
       this.#end(tenure, endedError(tenure, 'the node is no longer the leader'));
-    else this.#wake();
+    else this.#waiters.check();
   }
 
   /** Called when the node has closed or failed. Rejects the waiting calls, and ends the open tenure. */
   close(reason: unknown): void {
-    for (const call of this.#waiters) call.reject(reason);
+    this.#waiters.rejectAll(reason);
     if (this.#current !== null) this.#end(this.#current, reason);
   }
 
@@ -187,11 +177,7 @@ export class LeadershipManager<Result> {
     if (this.#current !== tenure) return;
     this.#current = null;
     tenure.controller.abort(asInterruption(reason));
-    this.#wake();
-  }
-
-  #wake(): void {
-    for (const call of this.#waiters) call.resolve();
+    this.#waiters.check();
   }
 }
 
