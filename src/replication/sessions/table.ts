@@ -5,6 +5,7 @@
  */
 import { LinkedMap } from '../../base/collections/linked-map.ts';
 import { NumberMap } from '../../base/collections/number-map.ts';
+import { assertInvariant } from '../../base/core/invariant.ts';
 import { DEFAULT_LIMITS, type SessionLimits } from './limits.ts';
 import { LogTime, unknownClock, type ClientClock } from './log-time.ts';
 import type { CachedResult } from './cached-result.ts';
@@ -111,8 +112,10 @@ export class SessionTable {
   touch(stampMs: number, number: number): SessionState | undefined {
     const { time, limits } = this;
     const session = this.#getWritable(number);
+    const { nowMs } = time;
     if (this.rules === FIRST_RULES) time.advanceTo(stampMs, limits.sessionTimeoutMs, this.size > 0);
     else if (session !== undefined) time.observe(session, stampMs, limits.sessionTimeoutMs);
+    assertInvariant(time.nowMs >= nowMs, 'a command never moves the log time back');
     if (session !== undefined) {
       session.usedAtMs = time.nowMs;
       session.isEvictable = false;

@@ -6,6 +6,7 @@ import { messagePackCodec } from '../../base/codec/messagepack.ts';
 import { checkBytes } from '../../base/core/bytes.ts';
 import type { Codec } from '../../base/core/codec.ts';
 import { INTERNALS } from '../../base/core/copies.ts';
+import { assertInvariant } from '../../base/core/invariant.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
 import { processWarner } from '../../base/core/report.ts';
 import { checkStateMachine } from '../../io/driver/check-methods.ts';
@@ -356,15 +357,22 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     const { sequence } = command;
     const session = this.#table.touch(command.stampMs, command.session);
     if (session === undefined) return refused('session-expired');
+    const { lowest, results } = session;
     acknowledge(session, command.lowest);
+    assertInvariant(session.lowest >= lowest, 'the acknowledged sequence number of a session never falls');
     if (sequence < session.lowest) return refused('already-answered');
-    const cached = session.results.get(sequence);
-    if (cached !== undefined && cached.batchIndex >= 0) return cached.batchIndex; // a duplicate within this batch
+    const cached = results.get(sequence);
+    if (cached !== undefined && cached.batchIndex >= 0) {
+      assertInvariant(batch.cached[cached.batchIndex] === cached, 'a command without a result is in the current batch');
+      return cached.batchIndex; // a duplicate within this batch
+    }
     if (cached !== undefined) return this.#decodeAnswer(cached.bytes);
     const { maxOutstanding, maxResultBytes } = this.#table.limits;
     if (sequence - session.lowest >= maxOutstanding) return refused('overloaded');
     const applying = new CachedResult(sequence, index, maxResultBytes, batch.commands.length);
-    session.results.set(sequence, applying);
+    const { size } = results;
+    results.set(sequence, applying);
+    assertInvariant(results.size === size + 1, 'a command of a session is applied once');
     return addToBatch(batch, { index, data: command.payload }, applying);
   }
 
@@ -377,6 +385,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   /** Caches a result, and returns the answer. */
   #cacheResult(cached: CachedResult | null, result: Result): SessionAnswer<Result> {
     if (cached === null) return toResultAnswer(result);
+    assertInvariant(cached.batchIndex >= 0, 'the result of a command is stored once');
     const { maxResultBytes } = cached;
     if (result !== undefined && maxResultBytes >= SMALL_BYTES && this.#isSmall(result)) {
       cached.setValue(result);

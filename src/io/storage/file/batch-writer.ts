@@ -4,6 +4,7 @@
  */
 import { InvalidOptionError, OverloadedError } from '../../../base/core/errors.ts';
 import { doubling, Histogram } from '../../../base/core/histogram.ts';
+import { assertInvariant } from '../../../base/core/invariant.ts';
 import type { JournalRecord } from '../../../base/core/journal.ts';
 import { inMicrotask } from '../../../base/core/microtask.ts';
 import { checkRecords } from '../check-records.ts';
@@ -172,7 +173,13 @@ export class BatchWriter {
     const begunAt = clock.now();
     try {
       if (last?.ended !== undefined) await last.ended;
-      batch.publish(await (isFull ? this.#beginSegment(path, batch) : this.#appendToSegment(last, batch)));
+      assertInvariant(batch.start === this.#journal.end, 'a batch begins where the durable records end');
+      assertInvariant(!isFull || batch.start > (last?.base ?? -1), 'a new segment begins after the last one');
+      const segment = await (isFull ? this.#beginSegment(path, batch) : this.#appendToSegment(last, batch));
+      assertInvariant(segment.end === batch.start, 'batches become durable in order');
+      batch.publish(segment);
+      assertInvariant(segment.end === batch.end, 'the durable position advances by the whole batch');
+      assertInvariant(segment.fileBytes <= segment.size, 'the durable position does not pass the written one');
       this.syncSeconds.add((clock.now() - begunAt) / 1000);
       batch.finish();
     } catch (error) {

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import { checkBytes } from '../../../base/core/bytes.ts';
+import { assertInvariant } from '../../../base/core/invariant.ts';
 import type { CheckpointOptions } from '../../../base/core/journal.ts';
 import { Interruptible } from '../../../base/waiting/index.ts';
 import type { BatchWriter } from './batch-writer.ts';
@@ -159,11 +160,16 @@ export class CheckpointWriter {
 
   /** Makes the checkpoint current, and returns the checkpoint that it supersedes. */
   async #commit(group: GroupState, checkpoint: CheckpointFile, keepFrom: number): Promise<CheckpointFile | undefined> {
-    const { fileLayer, directory } = this.#journal;
+    const { fileLayer, directory, end } = this.#journal;
+    const { sequence, boundary, next } = checkpoint.footer;
+    assertInvariant(
+      sequence > (group.checkpoint?.footer.sequence ?? 0),
+      'the checkpoints of a group have rising numbers',
+    );
+    assertInvariant(boundary <= end, 'a checkpoint replaces only durable records');
     await fileLayer.rename(checkpoint.path + TEMPORARY_SUFFIX, checkpoint.path);
     await fileLayer.syncDirectory(directory, 'checkpoint-directory');
     const old = group.checkpoint;
-    const { boundary, next } = checkpoint.footer;
     group.checkpoint = checkpoint;
     group.entries.drop(keepFrom, boundary);
     group.unindexed.drop(Infinity, boundary);
