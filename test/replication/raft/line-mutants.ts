@@ -177,7 +177,7 @@ export const lineMutants: readonly Mutant[] = [
   {
     name: 'a node keeps running when its journal fails while installing a snapshot',
     suite: 'test/replication/raft/snapshot-transfers.test.ts',
-    file: 'replication/consensus/leader-log/node/snapshots.ts',
+    file: 'replication/consensus/leader-log/node/node.ts',
     find: '        this.#host.installFailed(error);\n',
     replace: '',
   },

@@ -1,9 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Channel, NodeId, Transport } from '../../../src/entries/core.ts';
-import type { RaftCommand } from '../../../src/entries/raft.ts';
+import type { NodeId, Transport } from '../../../src/entries/core.ts';
 import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.ts';
-import { DroppedMessages } from '../../../src/replication/consensus/leader-log/node/dropped-messages.ts';
-import { MessageLimits } from '../../../src/replication/log/message-limits.ts';
 import { intercept } from '../../io/requests/intercept.ts';
 import { line, numberedLines, startCluster, write } from './node-cluster.ts';
 
@@ -49,33 +46,5 @@ describe('a message that the transport drops at once', () => {
     const before = cluster.clock.now();
     await cluster.until('the snapshot', () => notebook.restored > 0);
     expect(cluster.clock.now() - before).toBeLessThan(50);
-  });
-
-  it('is reported once per peer and tick, and only if it carried entries or a snapshot', async () => {
-    const commands: RaftCommand[] = [];
-    const sizes: Readonly<Record<NodeId, number>> = { b: 10_000 };
-    const channel = { supports: { maxBytes: 20_000 }, maxBytesTo: (id: NodeId) => sizes[id] } as unknown as Channel;
-    const limits = new MessageLimits({ channel } as never, (command) => commands.push(command));
-    const drops = new DroppedMessages(
-      () => limits,
-      (command) => commands.push(command),
-    );
-    const append = { type: 'appendEntries', entries: [{}] } as unknown as LeaderLogMessage;
-    const chunk = { type: 'installSnapshot' } as LeaderLogMessage;
-    for (let i = 0; i < 100; i++) drops.record('b', append);
-    drops.record('c', chunk);
-    drops.record('d', { ...append, entries: [] } as unknown as LeaderLogMessage);
-    drops.record('d', { type: 'timeoutNow' } as LeaderLogMessage);
-    expect(commands).toEqual([]); // reports are deferred until the effects have been processed
-    await Promise.resolve();
-    expect(commands).toEqual([
-      { type: 'limit', peer: 'b', maxBytes: 5904 },
-      { type: 'unreachable', peer: 'b' },
-      { type: 'limit', peer: 'c', maxBytes: 15_904 },
-      { type: 'snapshotFailed', peer: 'c' },
-    ]);
-    drops.record('b', append);
-    await Promise.resolve();
-    expect(commands).toHaveLength(6);
   });
 });

@@ -1,9 +1,8 @@
 import { expect, it } from 'vitest';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { CheckpointReader, withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.ts';
-import type { ResolvedNodeOptions } from '../../../src/replication/consensus/leader-log/node/options.ts';
-import { SnapshotTransfers } from '../../../src/replication/consensus/leader-log/node/snapshots.ts';
 import { snapshotHeader } from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import { line, numberedLines, startCluster } from './node-cluster.ts';
 import { configurationOf } from './script.ts';
 
 const configuration = configurationOf(['a', 'b', 'c']);
@@ -27,20 +26,21 @@ it('CheckpointReader reads a snapshot header that is larger than one journal rea
   expect(await new CheckpointReader(journal, 'raft').read(9, 0, 1)).toMatchObject({ done: false });
 });
 
-it("`SnapshotTransfers` calls `installFailed` when the leader's snapshot cannot be stored", async () => {
-  const journal = new MemoryJournal();
-  journal.checkpoint = () => Promise.reject(new Error('no space'));
-  let checks = 0;
-  const options: Partial<ResolvedNodeOptions<unknown>> = { journal, group: 'raft' };
-  const transfers = new SnapshotTransfers(options as ResolvedNodeOptions<unknown>, {
-    state: {} as never,
-    command: () => {},
-    fail: expect.unreachable,
-    install: () => expect.unreachable(),
-    installFailed: () => checks++,
+it("a follower reports that the leader's snapshot cannot be stored", async () => {
+  const errors: unknown[] = [];
+  const cluster = await startCluster({
+    trailingEntries: 0,
+    maxTrailingEntries: 0,
+    onError: (error) => errors.push(error),
   });
-  const piece = { index: 5, term: 1, configuration, offset: 0, data: Uint8Array.of(1), done: true, carry: [] };
-  transfers.receive({ type: 'receiveSnapshot', ...piece });
-  await new Promise((resolve) => setImmediate(resolve));
-  expect(checks).toBe(1);
+  const leader = await cluster.leader();
+  const follower = cluster.get(cluster.others(leader.id)[0]!);
+  const error = new Error('no space');
+  follower.journal.checkpoint = () => Promise.reject(error);
+  cluster.isolate(follower.id);
+  await cluster.settled(Promise.all(numberedLines(5).map((text) => leader.node.propose(line(text)))));
+  await cluster.settled(leader.node.snapshot());
+  cluster.heal();
+  await cluster.run(1000);
+  expect(errors).toContain(error);
 });
