@@ -1,5 +1,6 @@
 /** What sources and consumers do while a list is not known, is empty, or names servers differently. */
 import { describe, expect, it, vi } from 'vitest';
+import { processWarner } from '../../src/base/core/report.ts';
 import { RoundRobin } from '../../src/entries/balancer.ts';
 import { HealthGate } from '../../src/entries/balancer/layers.ts';
 import { FleetCache } from '../../src/entries/cache/fleet.ts';
@@ -435,7 +436,11 @@ describe('the source of a log', () => {
   it('yields no empty list on a joining node, and is not known while that node replays earlier lists', async () => {
     let members: { id: string; address: null }[] = [];
     const feeds = new Sources();
-    const source = openMemberSource(feeds, { transport: { id: B }, currentMembers: () => members });
+    const source = openMemberSource(feeds, {
+      reporter: processWarner,
+      transport: { id: B },
+      currentMembers: () => members,
+    });
     const first = source.next();
     members = [{ id: A, address: null }];
     feeds.changed();

@@ -48,7 +48,7 @@ export function checkRecords(records: readonly JournalRecord[], stateOf: (group:
  * @throws InvalidOptionError naming what is wrong
  */
 export function checkCheckpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions): void {
-  const { keepFrom, carry } = checkOptionKeys('checkpoint', Object(options) as CheckpointOptions, 'keepFrom carry');
+  const { keepFrom, carry } = checkOptionKeys('checkpoint', options, 'keepFrom carry');
   checkGroup(group);
   const source = Object(chunks) as object;
   if (!(Symbol.asyncIterator in source || Symbol.iterator in source)) {

@@ -1,12 +1,11 @@
 /** Validation of the options that several transports share: addresses, codecs and error callbacks. */
 import { messagePackCodec } from '../../base/codec/messagepack.ts';
 import { callListeners } from '../../base/core/call-listener.ts';
-import type { Codec } from '../../base/core/codec.ts';
-import { InvalidOptionError, type QuorateError } from '../../base/core/errors.ts';
+import type { QuorateError } from '../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
 import { checkRecord } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
-import { resolveLogOption, reporter, type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
+import { resolveLogOption, type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import type { Codecs } from './codec-port.ts';
 
 /**
@@ -28,21 +27,9 @@ export function checkAddresses<Address>(
   return checked;
 }
 
-/**
- * Validates a transport's default codec and its per-channel codecs.
- *
- * @throws InvalidOptionError
- */
+/** Fills in a transport's default codec and its per-channel codecs. */
 export function checkCodecs(options: Partial<Codecs>): Codecs {
-  const codecs = checkRecord('codecs', options.codecs ?? {}, 'a record of codecs by the names of channels');
-  for (const [name, codec] of codecs) checkCodec(`codecs.${name}`, codec);
-  return { codec: checkCodec('codec', options.codec ?? messagePackCodec()), codecs: Object.fromEntries(codecs) };
-}
-
-function checkCodec(option: string, codec: Codec): Codec {
-  const { encode, decode } = Object(codec) as Partial<Codec>;
-  if (typeof encode === 'function' && typeof decode === 'function') return codec;
-  throw new InvalidOptionError(option, codec, 'an object with the functions encode and decode');
+  return { codec: options.codec ?? messagePackCodec(), codecs: { ...options.codecs } };
 }
 
 /**

@@ -83,11 +83,6 @@ export class MemberTable {
     return this.#liveMembers.length;
   }
 
-  /** How many others have failed or left. */
-  get departedCount(): number {
-    return this.#departedMembers.size;
-  }
-
   get(name: NodeId): Member | undefined {
     const index = this.#indexes[name];
     return index === undefined ? this.#departedMembers.get(name)?.update.member : this.#liveMembers[index];

@@ -1,6 +1,6 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reporter, type Report, type ReportOptions, type Warner, Reporter } from '../../base/core/report.ts';
+import { type Report, type ReportOptions, type Warner, Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
 import { isWorthRepeating, type RepeatOptions, type SessionRetryRules } from './retrying-call.ts';
 import { isSessionId } from './session-command.ts';

@@ -1,7 +1,7 @@
 /** The client side of a replicated state: turns method calls into requests to the leader. */
 import { withCallerStack } from '../../base/core/caller-stack.ts';
 import type { Clock } from '../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
+import { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
 import { isDefiniteRefusal } from '../../base/core/outcome.ts';
 import { isError } from '../../base/core/reason.ts';
 import type { ReportOptions, Warner } from '../../base/core/report.ts';
@@ -131,9 +131,6 @@ export class Caller {
   calls<State extends AnyState>(settings: CallSettings = {}): Calls<State> {
     const { signal, reads = 'linearizable' } = settings;
     checkCallOptions('with', settings, 'signal reads', this.#options.reporter);
-    if (reads !== 'linearizable' && reads !== 'local') {
-      throw new InvalidOptionError('reads', reads, "'linearizable' or 'local'");
-    }
     const { commands, queries } = this.#options.definition as Readonly<Record<'commands' | 'queries', object>>;
     const { prefix = '', clock, definition } = this.#options;
     const isBuiltIn = prefix !== '' || definition.isBuiltIn === true;

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/core/clock.ts';
 import type { FixedMembers } from '../../base/core/members.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reporter, type ReportOptions, type Reporter } from '../../base/core/report.ts';
+import { type ReportOptions, type Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
 import type { Transport } from '../../base/core/transport.ts';
 import { closeAfterDrain } from '../../base/waiting/work.ts';

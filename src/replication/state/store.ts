@@ -198,7 +198,6 @@ export class Store {
    */
   migrate(name: 'migrate' | 'revert', otherVersion: number, index: number, time: number): CallResult {
     const collectionOf = ((collectionName: string, kind: CollectionKind) => {
-      if (typeof kind !== 'object') throw new InvalidOptionError('kind', kind, 'a collection, such as map()');
       if (!isName(collectionName)) throw new InvalidOptionError('name', collectionName, 'the name of a collection');
       return this.collection(collectionName, kind.kind);
     }) as CollectionOf;

@@ -1,6 +1,5 @@
 import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
 import { checkNumber } from '../../base/core/options.ts';
-import { checkMethods } from '../../io/driver/check-methods.ts';
 import {
   FLOW_CONTROL_KEYS,
   resolveLeaderLogNodeOptions,
@@ -41,8 +40,6 @@ export interface PrimaryBackupNodeOptions<Result = unknown, Machine = StateMachi
   readonly storeTimeoutMs?: number;
 }
 
-const EXPECTED_STORE = 'a store of quorate/coordination';
-
 /** The option names that the synchronous and the asynchronous node share. */
 export const KEYS =
   `${LOG_NODE_KEYS} ${FLOW_CONTROL_KEYS} members newCluster snapshotEveryEntries snapshotEveryBytes electionTimeoutMs
@@ -65,7 +62,6 @@ export function resolveNodeOptions<Result>(
 ): Settings<Result> {
   const node = resolveLeaderLogNodeOptions('primary-backup', options, resolveOptions);
   const { store, storeTimeoutMs = 2 * node.tuning.electionTimeoutMs } = options;
-  checkMethods('store', store, ['get', 'put'], EXPECTED_STORE);
   requireSafeStore(store);
   if (typeof options.key !== 'string' || options.key === '')
     throw new InvalidOptionError('key', options.key, "a key for the record in the store, such as 'orders/primary'");

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { RaftNode, type FollowerStatus, type RaftNodeOptions } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -86,7 +87,12 @@ async function simulateLeader(script: Script, untilMs = 2000, afterMs = 500) {
     throw new Error('no transfer');
   };
   const heard = { onError: vi.fn(), log: vi.fn() };
-  const settings = { ...heard, clock, failback: { to: 'b', afterMs }, tuning: { electionTimeoutMs: 100 } };
+  const settings = {
+    reporter: new Reporter(heard),
+    clock,
+    failback: { to: 'b', afterMs },
+    tuning: { electionTimeoutMs: 100 },
+  };
   await runFailback({ status, transferLeadership }, { driver, heartbeat }, settings);
   return { ...heard, transfers };
 }

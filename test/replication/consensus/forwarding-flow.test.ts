@@ -322,10 +322,10 @@ it("a follower's status counts its forwarded proposals", async () => {
   expect(node.status()).toMatchObject({ queues: { proposals: 0 }, metrics });
 });
 
-it("the leader's `overloaded` is both an `OverloadedError` and a `RequestError` on the follower", async () => {
+it("the leader's `overloaded` is a `RequestError` on the follower, and blames the leader", async () => {
   const { cluster, node } = await start({ maxUncommittedBytes: 1000 });
   const error = await cluster.failure(Promise.all([1, 2].map(() => node.propose(new Uint8Array(600)))));
-  expect([error instanceof OverloadedError, error instanceof RequestError]).toEqual([true, true]);
+  expect([error instanceof OverloadedError, error instanceof RequestError]).toEqual([false, true]);
   expect(error).toMatchObject({ name: 'RequestError', constructor: RequestError, code: 'overloaded' });
   expect(meaningOf(error)).toEqual(meaningOf(new RequestError('overloaded', '')));
 });
@@ -335,17 +335,10 @@ it("the follower's `drained` waits until an overloaded leader accepts proposals 
   const gate = Promise.withResolvers<void>();
   leader.notebook.beforeApply = () => gate.promise;
   await cluster.settled(node.propose(new Uint8Array(600)));
-  expect(await cluster.failure(node.propose(new Uint8Array(600)))).toBeInstanceOf(OverloadedError);
+  expect(await cluster.failure(node.propose(new Uint8Array(600)))).toMatchObject({ code: 'overloaded' });
   const drained = node.drained().then(() => 'drained');
   await cluster.run(30);
   expect(await Promise.race([drained, Promise.resolve('pending')])).toBe('pending');
   gate.resolve();
   expect(await cluster.settled(drained)).toBe('drained');
-});
-
-it("a leader's other refusals are no `OverloadedError` on the follower", async () => {
-  const { cluster, leader, node } = await start();
-  Object.assign(leader.notebook, { checkCommand: () => expect.unreachable() });
-  const error = await cluster.failure(node.propose(line('x')));
-  expect([error instanceof OverloadedError, error instanceof RequestError]).toEqual([false, true]);
 });

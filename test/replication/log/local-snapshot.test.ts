@@ -1,5 +1,6 @@
 import { buffer } from 'node:stream/consumers';
 import { expect, it, vi } from 'vitest';
+import { processWarner } from '../../../src/base/core/report.ts';
 import { sleep } from '../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { LocalSnapshot } from '../../../src/replication/log/local-snapshot.ts';
@@ -11,7 +12,12 @@ function snapshotWith(pausesMs: readonly number[]) {
     for (const ms of pausesMs) yield await sleep(clock, ms).then(() => Uint8Array.of(1));
   }
   const warn = vi.fn();
-  const snapshot = new LocalSnapshot(1, chunks(), { clock, stalledMs: 2000, hasBacklog: () => true, warn });
+  const snapshot = new LocalSnapshot(1, chunks(), {
+    clock,
+    stalledMs: 2000,
+    hasBacklog: () => true,
+    warner: { warn, warnOnce: warn },
+  });
   const write = () => buffer(snapshot.chunksWithHeader(Uint8Array.of(0))).then((bytes) => bytes.join(''), String);
   return { clock, snapshot, warn, write };
 }
@@ -57,7 +63,12 @@ it('a snapshot copy yields after 10 ms, and writes no partial snapshot if closed
   let made = 0;
   vi.spyOn(clock, 'now').mockImplementation(() => made);
   const chunks = { [Symbol.iterator]: () => ({ next: () => ({ done: ++made > 50, value: Uint8Array.of(1) }) }) };
-  const snapshot = new LocalSnapshot(1, chunks, { clock, stalledMs: 2000, hasBacklog: () => true, warn() {} });
+  const snapshot = new LocalSnapshot(1, chunks, {
+    clock,
+    stalledMs: 2000,
+    hasBacklog: () => true,
+    warner: processWarner,
+  });
   const copied = snapshot.copy();
   snapshot.close();
   await Promise.all([copied, clock.run(1)]);

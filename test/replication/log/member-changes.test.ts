@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { processWarner } from '../../../src/base/core/report.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemberChanges, type MemberChangesOptions } from '../../../src/replication/log/member-changes.ts';
 
@@ -15,6 +16,7 @@ function leader() {
   const submit = vi.fn<MemberChangesOptions['submit']>(async () => {});
   const probeLiveness = vi.fn(async () => ['a', 'b']);
   const changes = new MemberChanges({
+    reporter: processWarner,
     clock,
     submit,
     probeLiveness,

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { processWarner } from '../../../src/base/core/report.ts';
 import { systemClock, type Clock } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { LocalSnapshot } from '../../../src/replication/log/local-snapshot.ts';
@@ -24,7 +25,12 @@ it.each(['fake timers', 'a virtual clock'])('a snapshot sets no timer with %s', 
   if (kind === 'fake timers') vi.useFakeTimers();
   const clock: Clock = kind === 'fake timers' ? systemClock : new VirtualClock();
   const chunk = Uint8Array.of(1);
-  const snapshot = new LocalSnapshot(1, [chunk], { clock, stalledMs: 5000, hasBacklog: () => true, warn() {} });
+  const snapshot = new LocalSnapshot(1, [chunk], {
+    clock,
+    stalledMs: 5000,
+    hasBacklog: () => true,
+    warner: processWarner,
+  });
   vi.spyOn(snapshot.pacer, 'pauseMsAfter').mockReturnValue(5);
   vi.spyOn(clock, 'after').mockImplementation(() => expect.unreachable('the timer would never fire'));
   const chunks: Uint8Array[] = [];

@@ -3,6 +3,7 @@ import { buffer } from 'node:stream/consumers';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { systemClock, type Journal, type JournalRecord } from '../../../src/entries/core.ts';
 import { withSessions } from '../../../src/entries/host/sessions.ts';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
@@ -40,6 +41,7 @@ class Host {
 
   constructor(journal: Journal = new MemoryJournal(), options: Partial<SnapshotTakingOptions> = {}) {
     this.taking = new SnapshotTaking({
+      reporter: new Reporter({}),
       stateMachine: {
         apply: () => [],
         snapshot: () => (this.asked.push(this.applied), this.snapshot()),
@@ -325,7 +327,7 @@ describe('taking snapshots', () => {
     [20_000, 10_500],
   ])('with callTimeoutMs %i drops a hanging snapshot after %i ms, and reports it once', async (callTimeoutMs, at) => {
     const clock = new VirtualClock();
-    const host = new Host(new MemoryJournal(), { clock, callTimeoutMs, log() {} });
+    const host = new Host(new MemoryJournal(), { clock, callTimeoutMs, reporter: new Reporter({ log() {} }) });
     host.snapshot = () => new Promise(() => {}) as never;
     await host.apply(10);
     await clock.run(20_000);
@@ -336,7 +338,7 @@ describe('taking snapshots', () => {
   it('buffers 64 MiB ahead of the journal, then applies backpressure and warns once', async () => {
     const journal = new MemoryJournal();
     const log = vi.fn();
-    const host = new Host(journal, { log });
+    const host = new Host(journal, { reporter: new Reporter({ log }) });
     const chunk = new Uint8Array(16 * 2 ** 20);
     let made = 0;
     host.snapshot = function* () {
@@ -492,7 +494,7 @@ it.each([
   [90_000, 6],
 ])('doubles the stall timeout up to a limit: of six snapshots of %i ms, %i are dropped', async (ms, dropped) => {
   const clock = new VirtualClock();
-  const host = new Host(undefined, { clock, log() {} });
+  const host = new Host(undefined, { clock, reporter: new Reporter({ log() {} }) });
   host.snapshot = async function* () {
     await new Promise<void>((resolve) => clock.after(ms, resolve));
     yield Uint8Array.of(1);

@@ -34,13 +34,13 @@ it("a follower reports that the leader's snapshot cannot be stored", async () =>
     onError: (error) => errors.push(error),
   });
   const leader = await cluster.leader();
-  const follower = cluster.get(cluster.others(leader.id)[0]!);
+  const id = cluster.others(leader.id)[0]!;
   const error = new Error('no space');
-  follower.journal.checkpoint = () => Promise.reject(error);
-  cluster.isolate(follower.id);
+  cluster.get(id).journal.checkpoint = () => Promise.reject(error);
+  cluster.isolate(id);
   await cluster.settled(Promise.all(numberedLines(5).map((text) => leader.node.propose(line(text)))));
   await cluster.settled(leader.node.snapshot());
-  cluster.heal();
+  cluster.rejoin(id);
   await cluster.run(1000);
   expect(errors).toContain(error);
 });

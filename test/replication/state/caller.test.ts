@@ -1,4 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { counter, defineState } from '../../../src/entries/state.ts';
 import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.ts';
@@ -72,6 +73,7 @@ describe('Caller', () => {
       clock: time.clock,
       random: () => 0.5,
       callTimeoutMs: 1000,
+      reporter: new Reporter({}),
       reporting: {},
     });
     onTestFinished(() => caller.close());

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { CapacityMonitor, parseCapacity, percentOf, type Usage } from '../../../src/replication/state/capacity.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
@@ -7,7 +8,7 @@ const CAPACITY = { ...USAGE, member: 'a', unit: 'bytes', isNearlyFull: true } as
 
 function setUp(...usages: Partial<Usage>[]) {
   const [clock, log] = [new VirtualClock(5000), vi.fn()];
-  const monitor = new CapacityMonitor('a', clock, { log });
+  const monitor = new CapacityMonitor('a', clock, new Reporter({ log }));
   for (const usage of usages) monitor.add(() => ({ ...USAGE, ...usage }));
   const warningsAfter = (ms: number): number => {
     log.mockClear();

@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { internalsOf } from '../../../src/replication/log/node-internals.ts';
 import { CapacityMonitor } from '../../../src/replication/state/capacity.ts';
@@ -20,7 +21,7 @@ it.each([
     statfs.mockRestore();
     syncBuiltinESMExports();
   });
-  const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), {}) };
+  const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), new Reporter({})) };
   addDiskGauge(replica, 'data');
   expect(replica.capacity.read()).toMatchObject([{ used: (blocks - free) * 1e9, limit: blocks * 1e9, isNearlyFull }]);
 });
@@ -33,7 +34,7 @@ it('a disk is measured in fragments if their size differs from the block size', 
     statfs.mockRestore();
     syncBuiltinESMExports();
   });
-  const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), {}) };
+  const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), new Reporter({})) };
   addDiskGauge(replica, 'data');
   expect(replica.capacity.read()).toMatchObject([{ used: 40, limit: 70 }]);
 });
@@ -45,7 +46,7 @@ function gaugeOn(stats: () => object) {
     statfs.mockRestore();
     syncBuiltinESMExports();
   });
-  const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), {}) };
+  const replica = { node: {}, capacity: new CapacityMonitor('a', new VirtualClock(), new Reporter({})) };
   addDiskGauge(replica, 'data');
   return { capacity: replica.capacity, internals: internalsOf(replica.node) };
 }

@@ -1,6 +1,7 @@
 import { syncBuiltinESMExports } from 'node:module';
 import v8 from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { CapacityMonitor } from '../../../src/replication/state/capacity.ts';
 import { oldSpaceBytes, usableHeapBytes, watchHeap } from '../../../src/replication/state/node/heap.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
@@ -45,7 +46,7 @@ function watchFakeHeap(bytes: number) {
   vi.spyOn(v8, 'getHeapSpaceStatistics').mockImplementation(spaces as never);
   syncBuiltinESMExports();
   const log = vi.fn();
-  const monitor = new CapacityMonitor('a', new VirtualClock(), { log });
+  const monitor = new CapacityMonitor('a', new VirtualClock(), new Reporter({ log }));
   const usedAfterCollection = (remaining: number): number => {
     bytes = remaining;
     const due = [...finalizers.values()];

@@ -2,6 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
 import { checkClusterName, removeOldIncarnation, readyAsVoter } from '../../../src/replication/state/node/rejoin.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
@@ -67,7 +68,12 @@ it.each([
   const log = vi.fn();
   const after = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
   const replica = { ready: () => after(20), node: { status: () => ({ id: 'b', members }) } };
-  const ready = readyAsVoter(replica as never, { clock, log, isNew, regained: after(voteAt) });
+  const ready = readyAsVoter(replica as never, {
+    clock,
+    reporter: new Reporter({ log }),
+    isNew,
+    regained: after(voteAt),
+  });
   const time = ready({ timeoutMs: 100 }).then(() => clock.now());
   await clock.run(1000);
   expect(await time).toBe(readyAt);

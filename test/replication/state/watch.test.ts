@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
 import { ids, StateCluster, loggingCalls } from './cluster.ts';
 import { querySpy, state, collectResults } from './watch-setup.ts';
@@ -197,7 +198,7 @@ it("a client's watches share one probe of the member per interval, until the las
     random: () => 0,
     callTimeoutMs: 1000,
     maxWatches: 3,
-    reporting: {},
+    reporter: new Reporter({}),
     ask: async (request, { signal }) => (request === READ ? probes++ : sleepInBackground(clock, 60_000, signal)),
     currentMember: () => 'a',
     routeChanged: () => new AbortController().signal,

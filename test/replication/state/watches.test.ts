@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { unlessAborted } from '../../../src/base/waiting/index.ts';
 import { QuorateError, TimeoutError } from '../../../src/entries/core.ts';
 import { counter, defineState } from '../../../src/entries/state.ts';
@@ -20,7 +21,7 @@ function open() {
     random: () => 0.5,
     callTimeoutMs: 1000,
     maxWatches: 3,
-    reporting: {},
+    reporter: new Reporter({}),
     ask,
     currentMember: () => 'a',
     routeChanged: () => new AbortController().signal,

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import type { CheckpointPiece, ReplayItem } from '../../../base/core/journal.ts';
 import { systemClock } from '../../../base/core/system.ts';
-import { soon } from '../../../base/waiting/index.ts';
+import { soon, Lifetime } from '../../../base/waiting/index.ts';
 import { corruption } from './errors.ts';
 import type { FileLayer, OpenFile } from './file-layer.ts';
 import { checkFormat } from './format.ts';
@@ -203,15 +203,12 @@ export function parseCheckpointName(name: string): { readonly group: string; rea
  */
 export async function openCheckpoint(fileLayer: FileLayer, path: string): Promise<CheckpointFile> {
   const file = await fileLayer.open(path, 'read');
-  try {
+  return Lifetime.closeOnFailure(file, async () => {
     const footer = await readFooter(file, path);
     if (path !== checkpointPath(dirname(path), footer.group, footer.sequence))
       throw corruption(path, 0, 'it was renamed');
     return new CheckpointFile(path, footer, file);
-  } catch (error) {
-    await file.close();
-    throw error;
-  }
+  });
 }
 
 function encodeFooter(footer: CheckpointFooter, format: number): Buffer {

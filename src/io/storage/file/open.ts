@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { JournalError, missingFile } from './errors.ts';
 import { FileJournal } from './file-journal.ts';
 import { syncParent } from './file-layer.ts';
@@ -34,21 +35,18 @@ import { openFailure } from './system-failure.ts';
  * `journal-full` or `journal-failed`
  */
 export async function openFileJournal(options: FileJournalOptions): Promise<FileJournal> {
-  const checked = checkFileJournalOptions(Object(options) as FileJournalOptions);
+  const checked = checkFileJournalOptions(options);
   const { directory, fileLayer } = checked;
   await withOpenErrors(directory, () => fileLayer.makeDirectory(directory));
   const unlock = await withOpenErrors(directory, () => fileLayer.lock(directory));
-  try {
+  return Lifetime.closeOnFailure({ close: unlock }, async () => {
     const state = await withOpenErrors(directory, () => loadState(checked));
     const journal = new FileJournal(state, checked, unlock);
     await journal.eraseRetired();
     if (state.failure === undefined) return journal;
     await state.closeFiles();
     throw openFailure(directory, state.failure.cause);
-  } catch (error) {
-    await unlock();
-    throw error;
-  }
+  });
 }
 
 async function loadState(options: CheckedFileJournalOptions): Promise<JournalState> {
@@ -60,13 +58,8 @@ async function loadState(options: CheckedFileJournalOptions): Promise<JournalSta
     (name) => name.endsWith(TEMPORARY_SUFFIX) && isJournalFile(name.replace(TEMPORARY_SUFFIX, '')),
   );
   const state = new JournalState(fileLayer, directory, await loadOrCreateMetadata(options, names));
-  try {
-    await recover(state, names, temporaryFiles);
-    return state;
-  } catch (error) {
-    await state.closeFiles();
-    throw error;
-  }
+  await Lifetime.closeOnFailure({ close: () => state.closeFiles() }, () => recover(state, names, temporaryFiles));
+  return state;
 }
 
 async function loadOrCreateMetadata(options: CheckedFileJournalOptions, names: readonly string[]): Promise<Metadata> {

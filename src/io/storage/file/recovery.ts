@@ -4,6 +4,7 @@
  * which it replaces records.
  */
 import { basename, join } from 'node:path';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { checkpointPath, openCheckpoint, parseCheckpointName } from './checkpoint-file.ts';
 import { isTornWrite, hasUnwrittenBytes } from './damage.ts';
 import { corruption, missingFile } from './errors.ts';
@@ -148,7 +149,7 @@ async function brokenChainError(
 async function openSegment(journal: JournalState, base: number, isLast: boolean): Promise<Segment> {
   const path = segmentPath(journal.directory, base);
   const file = await journal.fileLayer.open(path, 'update', true);
-  try {
+  return Lifetime.closeOnFailure(file, async () => {
     const header = Buffer.alloc(SEGMENT_HEADER_BYTES);
     await file.read(header, 0);
     const stubEnd = decodeSegmentHeader(header, path, base);
@@ -157,10 +158,7 @@ async function openSegment(journal: JournalState, base: number, isLast: boolean)
     const segment = new Segment(path, { base, end, stub: isStub }, file);
     if (stubEnd === undefined) await dropTornHeader(journal, segment, isLast);
     return segment;
-  } catch (error) {
-    await file.close();
-    throw error;
-  }
+  });
 }
 
 /**

@@ -6,7 +6,7 @@ import { randomUUID } from 'node:crypto';
 import { constants, open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { systemClock } from '../../../base/core/system.ts';
-import { sleep } from '../../../base/waiting/index.ts';
+import { sleep, Lifetime } from '../../../base/waiting/index.ts';
 import { JournalError, unusableDirectory } from './errors.ts';
 import { FileInUseError, type FileLayer } from './file-layer.ts';
 
@@ -91,14 +91,11 @@ export async function lockByHandle(directory: string): Promise<() => Promise<voi
     const message = `The journal in ${directory} is open already, in this or another process. Close it there first`;
     throw new JournalError('journal-locked', message, { path: directory });
   }
-  try {
+  return Lifetime.closeOnFailure(handle, async () => {
     // Verify the lock by opening the file again, which must fail. A runtime without libuv may ignore `UV_FS_O_EXLOCK`.
     const second = await tryOpen();
     if (second === null) return () => handle.close();
     await second.close();
     throw unusableDirectory(directory, 'a file in it cannot be locked; on Windows, use Node.js and a local disk');
-  } catch (error) {
-    await handle.close();
-    throw error;
-  }
+  });
 }

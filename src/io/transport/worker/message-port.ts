@@ -1,5 +1,3 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-
 /**
  * What the transport needs of a port: a `MessagePort`, `Worker` or `parentPort` of Node, or a `MessagePort`, `Worker`
  * or the global scope of a dedicated worker in a browser. The transport listens with `on` if the port has it, otherwise
@@ -40,18 +38,6 @@ export interface OpenPort {
   post(bytes: Uint8Array<ArrayBuffer>): void;
   /** Stops listening. A `MessagePort` is closed; a worker keeps running. */
   close(): void;
-}
-
-/**
- * Returns the port when it looks like one.
- *
- * @throws InvalidOptionError naming the option
- */
-export function checkPort(option: string, port: unknown): MessagePortLike {
-  const has = (name: keyof MessagePortLike): boolean =>
-    typeof (port as Partial<MessagePortLike> | null | undefined)?.[name] === 'function';
-  if (has('postMessage') && (has('on') || has('addEventListener'))) return port as MessagePortLike;
-  throw new InvalidOptionError(option, port, 'a MessagePort, a Worker, parentPort or the global scope of a worker');
 }
 
 /** Begins to listen to a port. */

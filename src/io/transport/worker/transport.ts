@@ -17,7 +17,7 @@ import { Counters } from '../counters.ts';
 import type { LocalChannel, ChannelHost } from '../port.ts';
 import type { ConnectionRefusedError } from '../stream/refusal.ts';
 import { PortConnection, type ConnectionOwner } from './connection.ts';
-import { checkPort, type MessagePortLike } from './message-port.ts';
+import type { MessagePortLike } from './message-port.ts';
 import type { CheckedOptions } from './options.ts';
 
 /** A transport over message ports, made by `openPortTransport`. */
@@ -63,7 +63,6 @@ export class PortNode implements PortTransport, ChannelHost, ConnectionOwner {
   connect(id: NodeId, port: MessagePortLike): void {
     checkNodeId('id', id);
     if (id === this.id) throw new InvalidOptionError('id', id, 'the id of another node, not of this one');
-    checkPort('port', port);
     this.#lifetime.requireOpen();
     this.disconnect(id);
     this.#connections.set(id, new PortConnection(id, port, this, this.#options));

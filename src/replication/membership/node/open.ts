@@ -4,6 +4,7 @@ import { InvalidOptionError } from '../../../base/core/errors.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { findIp, localGpid } from '../../../base/id/node.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { openGossipTransport } from '../../../io/transport/gossip.ts';
 import type { GossipTransportOptions } from '../../../io/transport/gossip/options.ts';
 import { MEMBERSHIP_KEYS, type MembershipOptions } from '../membership.ts';
@@ -68,12 +69,10 @@ export async function openMembership(options: OpenMembershipOptions): Promise<Gr
     cluster,
     secret: options.secret, // present even if unset, so that the transport refuses to listen beyond loopback without it
   });
-  await using stack = new AsyncDisposableStack();
-  stack.use(transport);
-  const { host, port } = parseAddress('address', transport.address);
-  const isSpecificIp = isIP(host) > 0 && host !== '0.0.0.0' && host !== '::';
-  const gpid = localGpid({ ip: isSpecificIp ? host : findIp(), port });
-  const member = new GroupMember({ ...pickOptions(options, MEMBERSHIP_KEYS), transport, gpid }, seeds, stopOnSignals);
-  stack.move();
-  return member;
+  return Lifetime.closeOnFailure(transport, async () => {
+    const { host, port } = parseAddress('address', transport.address);
+    const isSpecificIp = isIP(host) > 0 && host !== '0.0.0.0' && host !== '::';
+    const gpid = localGpid({ ip: isSpecificIp ? host : findIp(), port });
+    return new GroupMember({ ...pickOptions(options, MEMBERSHIP_KEYS), transport, gpid }, seeds, stopOnSignals);
+  });
 }

@@ -1,6 +1,6 @@
 import { parseAddress } from '../../../base/core/address.ts';
 import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys, checkRecord, pickOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
 import { Lifetime } from '../../../base/waiting/index.ts';
 import { openClusterClientTransport, type TcpTransport } from '../../../io/transport/tcp.ts';
 import type { TcpTransportOptions } from '../../../io/transport/tcp/options.ts';
@@ -48,16 +48,13 @@ export interface ConnectedClient<State extends AnyState = AnyState> extends Stat
  */
 export async function connect<State extends AnyState>(options: ConnectOptions<State>): Promise<ConnectedClient<State>> {
   checkOptionKeys('connect', options, `${CONNECT_KEYS} state`);
-  const { members } = options;
-  const ids = checkRecord('members', members, "a record of addresses by id, such as { a: '10.0.0.1:4100' }");
-  const lifetime = new Lifetime('the client');
-  return lifetime.open(async () => {
-    const transport = lifetime.own(await openClientTransport(options));
+  const transport = await openClientTransport(options);
+  return Lifetime.closeOnFailure(transport, async () => {
     const client = openClientWith<State, BackupCall>(
-      { ...options, transport, members: ids.map(([member]) => member) },
+      { ...options, transport, members: Object.keys(options.members) },
       (operator) => ({ backUp: (directory, backupOptions) => fetchBackup(operator, directory, backupOptions) }),
     );
-    const close = (): Promise<void> => client.close().then(() => lifetime.close());
+    const close = (): Promise<void> => client.close().then(() => transport.close());
     return { ...client, close, [Symbol.asyncDispose]: close };
   });
 }

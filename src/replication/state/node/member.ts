@@ -3,7 +3,7 @@ import { InvalidOptionError } from '../../../base/core/errors.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
 import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { reporter, type Report } from '../../../base/core/report.ts';
+import { type Report } from '../../../base/core/report.ts';
 import { systemRandomId, systemClock } from '../../../base/core/system.ts';
 import { Lifetime } from '../../../base/waiting/index.ts';
 import { stopOnSignals } from '../../../base/waiting/shutdown.ts';

@@ -70,9 +70,8 @@ export async function openPod<Node extends { close(): Promise<void> }>(
   const gate = new GatedTransport(options.transport);
   for (const transport of [options.transport, gate])
     setRedirect(transport, (stored) => withinDomain(options.set, stored));
-  const lifetime = new Lifetime('the pod');
-  const node = lifetime.own(await openNode(gate));
-  return lifetime.open(async () => {
+  const node = await openNode(gate);
+  return Lifetime.closeOnFailure(node, async () => {
     // The node must be able to bootstrap a cluster (`found`), and must not be a primary-backup node (`promote`).
     if (!('found' in node) || 'promote' in node)
       throw new InvalidOptionError('statefulSet', 'given', 'left out, unless the member runs Raft or Zab');

@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { Reporter } from '../../../../src/base/core/report.ts';
 import { capacityMetrics, Metrics } from '../../../../src/entries/metrics.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { CapacityMonitor } from '../../../../src/replication/state/capacity.ts';
@@ -58,7 +59,7 @@ it(
 
 it('a member warns of a quota only after it has replayed its journal', () => {
   const [log, status] = [vi.fn(), { appliedIndex: 1, lastIndex: 2 }];
-  const account = new CapacityMonitor('a', new VirtualClock(), { log });
+  const account = new CapacityMonitor('a', new VirtualClock(), new Reporter({ log }));
   account.add(() => ({ resource: 'jobs', used: 1, limit: 1, remedy: '' }));
   account.skipReplay({ status: () => status });
   account.check();

@@ -2,7 +2,7 @@
 import type { Clock } from '../../../../base/core/clock.ts';
 import { checkNodeId, type NodeId } from '../../../../base/core/node-id.ts';
 import { checkNumber, checkOptionKeys } from '../../../../base/core/options.ts';
-import { reporter, type Reporter } from '../../../../base/core/report.ts';
+import { type Reporter } from '../../../../base/core/report.ts';
 import type { LeaderLogState } from '../state.ts';
 import type { LeaderLogStatus } from './status.ts';
 
