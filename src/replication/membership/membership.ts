@@ -144,6 +144,8 @@ export class Membership extends Emitter<MembershipEvents> {
   readonly #joins = new PendingCalls();
   #leaving: PromiseWithResolvers<void> | null = null;
   readonly #report: Report;
+  /** The metadata keys that registrations of a `MemberRegistry` have reserved. @internal */
+  readonly serviceKeys = new Set<string>();
   /** @internal */
   protected readonly reporter: Reporter;
   readonly #hasOnError: boolean;

@@ -172,6 +172,7 @@ const MIN_MESSAGE_BYTES = 900;
  */
 export function resolveOptions(options: WithGpidOrText<MembershipMachineOptions>): ResolvedOptions {
   const { preset = 'lan', gpid, name, address = null } = options;
+  if (!Object.hasOwn(presets, preset)) throw new InvalidOptionError('preset', preset, "'local', 'lan' or 'wan'");
   const numbers = { ...DEFAULTS, ...presets[preset] } as Record<keyof typeof DEFAULTS, number>;
   for (const option of Object.keys(DEFAULTS) as (keyof typeof DEFAULTS)[]) {
     const isTime = option.endsWith('Ms');

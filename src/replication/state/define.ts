@@ -1,5 +1,5 @@
 import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber } from '../../base/core/options.ts';
+import { checkNumber, checkFunction } from '../../base/core/options.ts';
 import type { Part } from './cluster/groups.ts';
 import type { CollectionKind } from './collections/collection.ts';
 import type { CommandContext, QueryContext } from './context.ts';
@@ -181,7 +181,8 @@ function checkVersion(options: VersionOptions): VersionOptions {
   if (version === 1 && migrations.length > 0) {
     throw new InvalidOptionError('version', options.version, `2 or more, for ${migrations[0]} to run`);
   }
-  return { version, ...Object.fromEntries(migrations.map((name) => [name, options[name]!])) };
+  // With `migrate: null`, too, the data would get the new version unchanged.
+  return { version, ...Object.fromEntries(migrations.map((name) => [name, checkFunction(name, options[name]!)])) };
 }
 
 /** Names are short, because commands and snapshots store their length in one byte. */

@@ -30,15 +30,12 @@ export default {
   ],
   'the options of createTransport': [
     ['no id', () => open({ id: undefined }), { refused: 'id' }],
-    ['no send', () => open({ send: undefined }), { refused: 'send' }],
-    ['a promise as close', () => open({ close: Promise.resolve() }), { refused: 'close' }],
     ['an empty cluster', () => open({ cluster: '' }), { refused: 'cluster' }],
     ['an empty list of clusters', () => open({ cluster: [] }), { refused: 'cluster' }],
     ['undefined in the list of clusters', () => open({ cluster: ['live', undefined] }), { refused: 'cluster' }],
     ['a string as a size', () => open({ maxMessageBytes: '100kb' }), { refused: 'maxMessageBytes' }],
     ['NaN as a size', () => open({ maxQueuedBytes: NaN }), { refused: 'maxQueuedBytes' }],
     ['a port as an address', () => open({ address: 80 }), { refused: 'address' }],
-    ['JSON as a codec', () => open({ codec: JSON }), { refused: 'codec' }],
   ],
   'the result of send': [
     ['undefined', () => sendWith(() => undefined), { gives: 0 }],

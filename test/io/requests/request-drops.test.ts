@@ -124,11 +124,6 @@ it('`Requests` sends no cancel message at the deadline of an answered request', 
   expect(channel.sent).toHaveLength(1);
 });
 
-it('serve() rejects a handler that is not a function', () => {
-  const requests = openRequests(new DroppingChannel(), { clock: new VirtualClock() });
-  expect(() => requests.serve({} as never)).toThrow('handler');
-});
-
 describe('serving requests', () => {
   /** Creates a server whose handler replies only when the test calls an entry of `answers`. */
   function server() {

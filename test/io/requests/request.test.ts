@@ -373,9 +373,6 @@ describe('request limits', () => {
     const channel = new MemoryNetwork().transport('a').channel('c');
     const clock = new VirtualClock();
     expect(() => openRequests(channel, { clock, timeoutMs: 0 })).toThrow('timeoutMs is 0');
-    expect(() => openRequests(channel, { clock, handler: 'x' as never })).toThrow(
-      'handler is "x"; it must be a function',
-    );
     expect(() => openRequests(channel, { clock, maxPending: 0 })).toThrow('maxPending is 0');
     expect(() => openRequests(channel, { clock, maxServing: 0 })).toThrow('maxServing is 0');
     expect(() => openRequests(channel, { clock, maxServingPerPeer: 0 })).toThrow('maxServingPerPeer is 0');

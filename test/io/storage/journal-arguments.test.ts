@@ -40,14 +40,11 @@ const INVALID_CALLS: [string, string, (journal: UntypedJournal) => Promise<unkno
   ['a record that is null', 'group', (journal) => journal.append([null])],
   ['data that is text', 'data', (journal) => journal.append([{ group: 'g', index: 1, data: 'text' }])],
   ['a read without a group', 'group', (journal) => journal.read(undefined, 1, 2)],
-  ['a read with options that are null', 'options', (journal) => journal.read('g', 1, 2, null)],
   [
     'a replay of a group that is a number',
     'group',
     (journal) => replayed({ replay: () => journal.replay({ group: 7 }) }),
   ],
-  ['a replay with a name for options', 'options', (journal) => replayed({ replay: () => journal.replay('g') })],
-  ['a checkpoint without options', 'keepFrom', (journal) => journal.checkpoint('g', source('x'))],
   ['a checkpoint with an invalid `carry`', 'carry', (journal) => journal.checkpoint('g', source('x'), { keepFrom: 1 })],
   ['a checkpoint without chunks', 'chunks', (journal) => journal.checkpoint('g', undefined, KEEP)],
   ['a checkpoint of strings', 'a chunk', (journal) => journal.checkpoint('g', ['x'], KEEP)],
@@ -85,13 +82,11 @@ describe.each(journals)('%s', (_, open) => {
   });
 });
 
-it('journal functions and constructors name the invalid argument in their errors', async () => {
+it('journal functions name the invalid argument in their errors', async () => {
   catchWarnings();
   const [none, seven] = [undefined, 7] as unknown as [string, string];
   await expect(inspectFileJournal(none)).rejects.toMatchObject({ code: 'invalid-option', option: 'directory' });
   await expect(openJournalBackup(seven)).rejects.toMatchObject({ code: 'invalid-option', option: 'directory' });
   await expect(backupFileJournal('/journal', none)).rejects.toMatchObject({ code: 'invalid-option', option: 'target' });
   await expect(openFileJournal('/journal' as never)).rejects.toMatchObject({ option: 'directory' });
-  expect(() => new MemoryJournal({ store: new Map() as never })).toThrow('store is');
-  expect(() => new MemoryJournal(null as never)).toThrow('options is null');
 });

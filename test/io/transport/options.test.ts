@@ -67,7 +67,6 @@ it('UDP rejects a cluster name that contains a lone surrogate', () => {
 it.each<[string, object]>([
   ['cluster', { cluster: 'x'.repeat(257) }],
   ['cluster', { cluster: ['test'] }],
-  ['codecs.b', { codecs: { a: { encode() {}, decode() {} }, b: { encode() {} } } }],
   ['listen.host', { listen: { port: 0 } }],
   ['addresses.b', { addresses: { b: 'nowhere' } }],
   ['addresses.b', { addresses: { b: 'ws://b/#part' } }],

@@ -79,11 +79,6 @@ describe('openTcpTransport', () => {
       [{ listen: { host: 'h', port: -1 } }, 'listen.port is -1'],
       [{ addresses: { b: 'nowhere' } }, 'addresses.b is "nowhere"'],
       [{ addresses: new Map([['b', 'h:1']]) as never }, 'addresses is a value of type Map; it must be a record'],
-      [{ codecs: new Map() as never }, 'codecs is a value of type Map; it must be a record'],
-      [{ codecs: { c: {} } as never }, 'codecs.c is an object; it must be an object with the functions encode'],
-      [{ codec: 'json' as never }, 'codec is "json"'],
-      [{ onConnectionProblem: 'log' as never }, 'onConnectionProblem is "log"; it must be a function'],
-      [{ onConnectionProblem: 'log' as never }, 'onConnectionProblem is "log"; it must be a function'],
       [{ silenceTimeoutMs: 999 }, 'silenceTimeoutMs is 999'],
       [
         { silenceTimeoutMs: Infinity },

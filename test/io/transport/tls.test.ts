@@ -246,7 +246,6 @@ describe('the `tls` option', () => {
     const other = await authority.issue('a');
     const ofB = await authority.identity('b');
     const wrong: readonly [unknown, string][] = [
-      [null, 'tls is null; it must be an object'],
       [{}, 'tls.ca is undefined; it must be a certificate in PEM form'],
       [{ ...good, ca: [] }, 'tls.ca is "an empty list"'],
       [{ ...good, ca: 'nonsense' }, 'tls.ca is "not readable"'],

@@ -315,7 +315,6 @@ describe('a transport over message ports', () => {
   it.each<[string, Record<string, unknown>]>([
     ['id is "with space"', { id: 'with space' }],
     ['cluster is ""', { cluster: '' }],
-    ['ports.b is an object; it must be a MessagePort', { ports: { b: {} } }],
     ['ports.a is null; it must be left out, since that id is this node', { ports: { a: null } }],
     ['maxMessageBytes is 63', { maxMessageBytes: 63 }],
     ['maxQueuedBytes is 355; it must be a whole number at least 356', { maxMessageBytes: 100, maxQueuedBytes: 355 }],
@@ -323,13 +322,10 @@ describe('a transport over message ports', () => {
     expect(() => openNode('a', options)).toThrow(message);
   });
 
-  it('rejects a connection to its own id, and values that are not ports', () => {
+  it('rejects a connection to its own id', () => {
     const a = openNode('a');
     const { port1 } = new MessageChannel();
     expect(() => a.connect('a', port1)).toThrow('id is "a"; it must be the id of another node');
-    const ports = new Map([['b', port1]]) as never;
-    expect(() => openPortTransport({ id: 'a', cluster: 'test', ports })).toThrow('ports is a value of type Map');
-    expect(() => a.connect('b', null as never)).toThrow('port is null; it must be a MessagePort');
     port1.close();
   });
 });

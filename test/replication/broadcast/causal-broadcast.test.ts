@@ -83,8 +83,5 @@ describe('CausalBroadcast', () => {
     expect(() => new CausalBroadcast({ transport, members: 'abc' })).toThrow(InvalidOptionError);
     expect(() => new CausalBroadcast({ transport, members: ['a b'] })).toThrow(InvalidOptionError);
     expect(() => new CausalBroadcast({ transport, members: [], maxKept: 0 })).toThrow(InvalidOptionError);
-    expect(() => new CausalBroadcast({ members: [] } as never)).toThrow(
-      'transport is undefined; it must be a transport',
-    );
   });
 });

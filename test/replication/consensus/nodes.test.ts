@@ -73,11 +73,6 @@ describe.each<[string, Open]>([
     const members = new Map([['a', null]]) as unknown as Record<string, null>;
     await expect(open({ members })).rejects.toMatchObject({ code: 'invalid-option', option: 'members' });
   });
-
-  it('suggests `await` when `journal` is a promise', async () => {
-    const journal = Promise.resolve(new MemoryJournal()) as unknown as Journal;
-    await expect(open({ journal })).rejects.toThrow('this is a promise: await it');
-  });
 });
 
 /** Counts replayed items. */

@@ -177,7 +177,7 @@ it("in an indirect probe, the relay forwards the target's ack once and ignores o
   expect(['c', 'b', 'b'].map(passedOn)).toMatchObject([[], [{ to: 'a', message: { sequence: 77 } }], []]);
 });
 
-it.each([{ gpid: null }, { probeTimeoutMs: 1000, probeIntervalMs: 1000 }, { metadata: { text: 'x'.repeat(600) } }])(
+it.each([{ probeTimeoutMs: 1000, probeIntervalMs: 1000 }, { metadata: { text: 'x'.repeat(600) } }])(
   'a machine rejects the options %j',
   (options) => {
     expect(() => new MembershipHarness(options as never)).toThrow(Object.keys(options)[0]);

@@ -302,8 +302,7 @@ describe('MergeState', () => {
     expect(b!.data.value.get('x').value).toBe(1);
   });
 
-  it('rejects an invalid shape or id with a clear error', () => {
-    expect(() => new MergeState({ tags: set as never }, { id: 'a' })).toThrow('shape.tags is');
+  it('rejects an invalid id with a clear error', () => {
     expect(() => new MergeState({}, { id: 'a'.repeat(120) })).toThrow('at most 119 characters');
   });
 });

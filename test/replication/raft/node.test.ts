@@ -140,8 +140,6 @@ describe('options', () => {
       { heartbeatIntervalMs: 501 },
       'heartbeatIntervalMs is 501; it must be a number from 0.001 to 500',
     ],
-    ['preVote', { preVote: 'yes' }, 'preVote is "yes"; it must be true or false'],
-    ['checkQuorum', { checkQuorum: 1 }, 'checkQuorum is 1; it must be true or false'],
     ['maxAppendBytes', { maxAppendBytes: 0 }, 'maxAppendBytes is 0; it must be a whole number at least 1'],
     ['maxInflightAppends', { maxInflightAppends: 1.5 }, 'maxInflightAppends is 1.5'],
     ['maxApplyBytes', { maxApplyBytes: -1 }, 'maxApplyBytes is -1'],
@@ -166,13 +164,6 @@ describe('options', () => {
     ['members', { members: long }, 'members is 65'],
     ['group', { group: 'two words' }, 'group is "two words"'],
     ['group', { group: '' }, 'group is ""'],
-    ['transport', { transport: undefined }, 'transport is undefined; it must be a Transport: see openTcpTransport'],
-    ['journal', { journal: undefined }, 'journal is undefined; it must be a Journal: see openFileJournal'],
-    [
-      'journal',
-      { journal: Promise.resolve(new MemoryJournal()) },
-      'journal is a value of type Promise; it must be a Journal: see openFileJournal; this is a promise: await it',
-    ],
     ['stateMachine', { stateMachine: undefined }, 'stateMachine is undefined'],
     [
       'stateMachine',

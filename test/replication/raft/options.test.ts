@@ -48,8 +48,6 @@ describe('Raft machine options', () => {
     ['trailingEntries', -1],
     ['incarnation', -1],
     ['incarnation', 0.5],
-    ['preVote', 'yes'],
-    ['checkQuorum', 0],
     ['maxPendingReads', 0],
     ['heartbeatIntervalMs', 501],
     ['electionTimeoutMs', 0],

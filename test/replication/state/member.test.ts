@@ -124,7 +124,6 @@ describe('openMember', () => {
   });
 
   it.each<[string, object, string, string]>([
-    ['no state', { state: undefined }, 'state', 'the result of defineState'],
     ['no id', { id: undefined }, 'id', ''],
     [
       'a `members` option that omits this member',

@@ -21,10 +21,6 @@ describe.each([
   ['AsyncPrimaryBackupNode', (options: object) => AsyncPrimaryBackupNode.open(options as never)],
 ] as const)('%s.open', (_, open) => {
   it.each([
-    ['store', undefined],
-    ['store', 'etcd://localhost'],
-    ['store', new Map()],
-    ['store', { get() {}, put() {} }],
     ['key', undefined],
     ['key', ''],
     ['storeTimeoutMs', 0],

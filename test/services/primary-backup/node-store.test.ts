@@ -1,4 +1,5 @@
 import { expect, it, vi } from 'vitest';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { initialState } from '../../../src/entries/primary-backup.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
@@ -12,7 +13,7 @@ function openAccess() {
   const clock = new VirtualClock();
   const onError = vi.fn();
   const access = new RecordAccess(
-    { store, clock, onError, key: 'primary', storeTimeoutMs: 100 } as never,
+    { store, clock, reporter: new Reporter({ onError }), key: 'primary', storeTimeoutMs: 100 } as never,
     initialState({ id: 'a' }),
   );
   const write = (ifRevision: string) => access.run({ type: 'writeRecord', id: 1, record, ifRevision });

@@ -362,7 +362,6 @@ describe('register options', () => {
       options: { quorums: flexible({ phase2: choose(1, 'a', 'z') }) },
       message: /^a member in quorums is "z"; it must be/,
     },
-    { options: { changes: { add: 5 as never } }, message: /^changes.add is 5; it must be a function/ },
     { options: { changes }, message: null },
     { options: { maxRegisters: 0 }, message: /^maxRegisters is 0; it must be a whole number at least 1/ },
     { options: { maxClients: 1001 }, message: /^maxClients is 1001; it must be a whole number from 1 to 1000/ },

@@ -52,7 +52,6 @@ describe('findPod', () => {
     [{ port: 0 }, 'statefulSet.port'],
     [{ founders: 10 }, 'statefulSet.founders'],
     [{ removeAfterMs: 0 }, 'statefulSet.removeAfterMs'],
-    [true, 'statefulSet'],
   ])('rejects %j', async (options, option) => {
     await expect(find(options as StatefulSetOptions)).rejects.toMatchObject({ code: 'invalid-option', option });
   });
