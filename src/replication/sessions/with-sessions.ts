@@ -192,18 +192,15 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     this.#minResultBytes = traits.minResultBytes;
     this.#warnsOfMalformed = traits.warnsOfMalformed ?? false;
     if (machine.restoredFromBackup !== undefined) this.restoredFromBackup = machine.restoredFromBackup.bind(machine);
-  }
-
-  /** @internal */
-  get [INTERNALS](): WrapperInternals {
-    return {
-      inner: this.#machine,
+    const internals: WrapperInternals = {
+      inner: machine,
       attach: (node, warner) => {
         this.#warner = warner;
         this.#idleTime.propose = (command) => node.propose(command);
         node.on('leader', () => this.proposalsLost());
       },
     };
+    Object.defineProperty(this, INTERNALS, { value: internals });
   }
 
   /**

@@ -22,6 +22,7 @@ function outdatedMember() {
   const onRequest = vi.fn(() => 'other');
   const service = new StateService({
     log,
+    transport: {},
     clock: new VirtualClock(),
     peers,
     cluster,
