@@ -139,8 +139,8 @@ export const clockMutants: readonly Mutant[] = [
     name: 'a restarted broadcast member reuses sequence numbers',
     suite: 'test/replication/broadcast/causal-broadcast.test.ts',
     file: 'replication/broadcast/causal-broadcast.ts',
-    find: 'checkedClock.wall() * 1000',
-    replace: 'checkedClock.wall()',
+    find: 'clock.wall() * 1000',
+    replace: 'clock.wall()',
   },
   {
     name: 'a late message from a previous incarnation is accepted',

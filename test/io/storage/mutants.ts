@@ -245,8 +245,8 @@ export const storageMutants: readonly Mutant[] = [
     name: 'files stay open when a journal cannot be opened',
     suite: 'test/io/storage/file-journal-files.test.ts',
     file: 'io/storage/file/open.ts',
-    find: '    await state.closeFiles();\n    throw error;',
-    replace: '    throw error;',
+    find: '{ close: () => state.closeFiles() }',
+    replace: '{ close() {} }',
   },
   {
     name: 'erasing ends a segment without truncating its padding',

@@ -289,8 +289,8 @@ export const hostMutants: readonly Mutant[] = [
     name: 'a late write acknowledgement moves the durable position backwards',
     suite: 'test/io/driver/driver.test.ts',
     file: 'io/driver/driver.ts',
-    find: 'this.#isClosed || upTo <= this.#durableCount',
-    replace: 'this.#isClosed',
+    find: 'this.#lifetime.isClosed || upTo <= this.#durableCount',
+    replace: 'this.#lifetime.isClosed',
   },
   {
     name: 'confuses requests from different incarnations of a peer',

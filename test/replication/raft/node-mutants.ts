@@ -46,7 +46,7 @@ export const nodeMutants: readonly Mutant[] = [
     name: 'a closed node keeps the journal busy with a snapshot that it was receiving',
     suite: 'test/replication/raft/node-snapshots.system.test.ts',
     file: 'replication/consensus/leader-log/node/node.ts',
-    find: '  #handleClosed(reason: Error): void {\n    this.#transfers.abandon();\n',
+    find: '  #handleClosed(reason: Error): void {\n    this.#abandonSnapshot();\n',
     replace: '  #handleClosed(reason: Error): void {\n',
   },
   {
