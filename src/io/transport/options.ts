@@ -28,7 +28,7 @@ export function checkAddresses<Address>(
 }
 
 /** Fills in a transport's default codec and its per-channel codecs. */
-export function checkCodecs(options: Partial<Codecs>): Codecs {
+export function resolveCodecs(options: Partial<Codecs>): Codecs {
   return { codec: options.codec ?? messagePackCodec(), codecs: { ...options.codecs } };
 }
 

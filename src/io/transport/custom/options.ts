@@ -5,7 +5,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { ReportOptions } from '../../../base/core/report.ts';
 import { checkClusterName } from '../cluster-name.ts';
 import type { Codecs } from '../codec-port.ts';
-import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.ts';
+import { checkAddresses, resolveCodecs, checkReports, type Reports } from '../options.ts';
 
 /** Where a packet goes. */
 export interface Destination {
@@ -112,7 +112,7 @@ export function checkCustomOptions(options: CustomTransportOptions): CheckedOpti
   checkOptionKeys('createTransport', options, KEYS);
   const id = checkNodeId('id', options.id);
   return {
-    ...checkCodecs(options),
+    ...resolveCodecs(options),
     ...checkReports(options),
     id,
     clusters: checkClusters(options.cluster ?? null),

@@ -6,7 +6,7 @@ import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
 import type { LogOptions, ReportOptions } from '../../../base/core/report.ts';
 import { checkClusterName } from '../cluster-name.ts';
 import type { Codecs } from '../codec-port.ts';
-import { checkAddresses, checkCodecs, checkReports, type Reports } from '../options.ts';
+import { checkAddresses, resolveCodecs, checkReports, type Reports } from '../options.ts';
 import { MAX_CHANNEL_NAME_LENGTH } from '../port.ts';
 import { checkSecrets, refuseUnsetSecret, type Secret } from '../secrets.ts';
 import { checkListen } from '../tcp/address.ts';
@@ -149,7 +149,7 @@ export function checkUdpOptions(options: UdpTransportOptions): CheckedOptions {
     listen,
     addresses: checkAddresses(id, options.addresses, parseAddress),
     secrets,
-    ...checkCodecs(options),
+    ...resolveCodecs(options),
     log: options.log,
     maxDatagramBytes,
     maxQueuedBytes: checkNumber('maxQueuedBytes', options.maxQueuedBytes ?? 1 << 20, { min: maxDatagramBytes }),
