@@ -20,5 +20,5 @@ it('a node fails if a command moves the log time of its sessions back', async ()
   });
   const keepAlive = encodeSessionCommand({ type: 'keepAlive', stampMs: 2000, session: opened.session, lowest: 1 });
   await expect(node.propose(keepAlive)).rejects.toMatchObject({ code: 'node-failed' });
-  expect(failed).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ code: 'invariant-broken' }));
+  expect(failed.mock.calls).toMatchObject([[{ code: 'state-machine', cause: { code: 'invariant-broken' } }]]);
 });
