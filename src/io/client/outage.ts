@@ -1,4 +1,3 @@
-import { sharedWeakMap, INTERNALS } from '../../base/core/copies.ts';
 import { meaningOf } from '../../base/core/error-meaning.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import { reasonOf } from '../../base/core/reason.ts';
@@ -30,14 +29,4 @@ export class Outage {
   readonly #clear = (): void => {
     this.#reason = null;
   };
-}
-
-const outages = /* @__PURE__ */ sharedWeakMap<object, Outage>('outages');
-
-// SHIM: use `internalsOf(store).outage`, or an `Outage` of the link.
-export function outageOf(engine: object): Outage {
-  return (
-    (engine as { [INTERNALS]?: { outage?: Outage } })[INTERNALS]?.outage ??
-    outages.getOrInsertComputed(engine, () => new Outage())
-  );
 }

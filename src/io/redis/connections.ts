@@ -1,7 +1,7 @@
 import type { Redis } from 'ioredis';
 import { Buffer } from 'node:buffer';
 import { QuorateError } from '../../base/core/errors.ts';
-import { retryTemporary } from '../../base/waiting/index.ts';
+import { retryTemporary, Lifetime } from '../../base/waiting/index.ts';
 import { nullOnError } from '../client/errors.ts';
 import type { RedisAddress } from './address.ts';
 import { Cluster, redirectOf } from './cluster.ts';
@@ -49,7 +49,7 @@ export class RedisConnections {
   #drainingConnection: Connection | null = null;
   /** The connection to the node that is importing the slot during a migration. */
   #importingNode: { readonly host: string; readonly connection: Connection } | null = null;
-  #isOpen = true;
+  readonly #lifetime = new Lifetime('the connections to Redis');
 
   constructor(Client: RedisClient, options: RedisConnectionsOptions) {
     const { address, keys, clock, report, onHint, onGap } = options;
@@ -168,18 +168,18 @@ export class RedisConnections {
 
   /** Disconnects from the old primary at once, because any write that it acknowledges from now on is lost. */
   #switchPrimary(host: string): void {
-    if (host === this.#host || !this.#isOpen) return;
+    if (host === this.#host || this.#lifetime.isClosed) return;
     this.#operations?.close();
     this.#connect(host);
   }
 
   /** Subscribes to hints, unless already subscribed. */
   listen(): void {
-    if (this.#isOpen) this.#hints.ensureSubscribed();
+    if (!this.#lifetime.isClosed) this.#hints.ensureSubscribed();
   }
 
   close(): void {
-    this.#isOpen = false;
+    void this.#lifetime.close();
     for (const connection of [this.#operations, this.#drainingConnection, this.#importingNode?.connection])
       connection?.close();
     this.#hints.end();

@@ -8,7 +8,6 @@ import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { withUnknownOutcome } from '../../base/core/outcome.ts';
 import { type LogOptions, Reporter, type Warner } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
-import type { WarningCode } from '../../base/core/warning-codes.ts';
 import { retryTemporary, waitAtMost } from '../../base/waiting/index.ts';
 import { classifySqlError, preparedFaultOf } from './errors.ts';
 import { LeasedConnection, databaseUnavailable } from './leased-connection.ts';
@@ -161,11 +160,6 @@ export class Database {
   /** @internal */
   get warner(): Warner {
     return (this.#warner ??= new Reporter(this.ownerLogging));
-  }
-
-  /** SHIM: use `warner.warnOnce(code, kind, describe)`. @internal */
-  warnOnce(kind: string, code: WarningCode, describe: () => string): void {
-    this.warner.warnOnce(code, kind, describe);
   }
 
   /** The transaction that is open on SQLite, which has one at a time. @internal */

@@ -30,11 +30,6 @@ interface Pool {
   readonly options?: unknown;
 }
 
-// SHIM: use `poolStateOf(pool).listener`.
-export const poolListeners = {
-  set: (pool: object, listener: SharedListener) => (poolStateOf(pool).listener = listener),
-};
-
 /**
  * Returns a {@link Listen} function if the pool's driver supports it. All channels of a pool share one connection
  * outside the pool, so a pool of size 1 still works.

@@ -7,7 +7,7 @@ import { isBytes } from '../../base/core/bytes.ts';
 import { isQuorateError } from '../../base/core/errors.ts';
 import { requireInstalled, missingPackageError } from '../../base/core/optional-package.ts';
 import { systemClock } from '../../base/core/system.ts';
-import { backOffMs, onAbort, sleep } from '../../base/waiting/index.ts';
+import { backOffMs, onAbort, sleep, Lifetime } from '../../base/waiting/index.ts';
 import type { ServerSettings } from '../client/settings.ts';
 import type { SqlConnection } from './database.ts';
 import { checkPostgresVersion } from './driver-checks.ts';
@@ -75,7 +75,7 @@ export class PostgresClient {
   #backoff: { readonly ms: number } | undefined;
   /** How many commits the server has acknowledged without confirmation from a standby. */
   #unconfirmedCommits = 0;
-  #isOpen = true;
+  readonly #lifetime = new Lifetime('the connection to PostgreSQL');
 
   constructor(postgres: Postgres, options: PostgresClientOptions, max: number) {
     this.#postgres = postgres;
@@ -132,7 +132,7 @@ export class PostgresClient {
   readonly listen: Listen = (...args) => listenerOf(this.#sql)!(...args);
 
   async close(): Promise<void> {
-    this.#isOpen = false;
+    void this.#lifetime.close();
     await this.#sql.end({ timeout: 0 }).catch(this.#options.report);
   }
 
@@ -188,7 +188,7 @@ export class PostgresClient {
    * Replaces the driver's client, unless another call has already done so. Calls on the old client may still finish.
    */
   #replace(old: postgres.Sql): void {
-    if (this.#sql !== old || !this.#isOpen) return;
+    if (this.#sql !== old || this.#lifetime.isClosed) return;
     this.#replacements++;
     this.isConnected = false;
     this.#sql = this.#connect();

@@ -22,16 +22,6 @@ export const SESSION_FAILED = 'a session of the store failed';
 /** The log message for a watch that cannot reach its store. */
 export const WATCH_FAILED = 'a watch of the store failed and is retried';
 
-// SHIM: use `internalsOf(store).random`.
-export function randomOf(store: CoordinationStore): (() => number) | undefined {
-  return internalsOf(store).random;
-}
-
-// SHIM: use `internalsOf(store).log`.
-export function logOf(store: CoordinationStore): StoreOptions['log'] {
-  return internalsOf(store).log;
-}
-
 /**
  * Chooses where warnings are logged: to the `log` option passed here (for example a lock's) if it is set, otherwise to
  * the store's.

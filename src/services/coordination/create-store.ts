@@ -350,5 +350,5 @@ function handleWriteError(error: unknown, session: Session | undefined): unknown
   return error;
 }
 
-// SHIM: use `internalsOf(store).engine`.
-export const engineOf = (store: CoordinationStore) => internalsOf(store).engine;
+/** Returns the engine of a store that `createStore` created, or `undefined` for any other store. */
+export const engineOf = (store: CoordinationStore): StoreEngine | undefined => internalsOf(store).engine;

@@ -28,7 +28,3 @@ export async function drainStore(
   for (const key of await internalsOf(store).holders.drain(store.clock, deadline))
     report(new TimeoutError(`the request to stop the work under ${key}`, DRAIN_MS + CLOSE_MS));
 }
-
-// SHIM: use `internalsOf(store)`.
-export const closingOf = internalsOf;
-export const holdersOf = (store: CoordinationStore) => internalsOf(store).holders;

@@ -2,7 +2,7 @@
 import { isTemporary } from '../../base/core/error-meaning.ts';
 import { isQuorateError, TimeoutError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import type { LogOptions, Report, Warner } from '../../base/core/report.ts';
+import type { Report, Warner } from '../../base/core/report.ts';
 import {
   backOffMs,
   checkSignal,
@@ -35,11 +35,7 @@ const CALL_BACKOFF = { backoffMs: 50, maxBackoffMs: 1000 };
 const BACKGROUND_BACKOFF = { backoffMs: 50, maxBackoffMs: 5000 };
 
 /** Validates options that consist only of `signal`, and returns it. @throws the signal's reason; InvalidOptionError */
-export function signalOf(
-  call: string,
-  options: CallOptions | undefined,
-  warner?: Warner | LogOptions,
-): AbortSignal | undefined {
+export function signalOf(call: string, options: CallOptions | undefined, warner?: Warner): AbortSignal | undefined {
   if (options === undefined) return undefined;
   return checkSignal(checkOptionKeys(call, options, 'signal', warner).signal);
 }

@@ -1,3 +1,4 @@
+import { Lifetime } from '../../../base/waiting/index.ts';
 import { PostgresClient, type Postgres, type PostgresClientOptions } from '../../../io/sql/postgres-client.ts';
 import { postgresError } from '../../../io/sql/postgres-errors.ts';
 import type { Pool } from './statements.ts';
@@ -20,12 +21,12 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool {
   const mainClient = new PostgresClient(postgres, { ...options, prepares: true }, Math.max(maxConnections - 2, 1));
   const renewalClient = maxConnections > 2 ? new PostgresClient(postgres, options, 1) : mainClient;
   let listening: Promise<unknown> | undefined;
-  let isOpen = true;
+  const lifetime = new Lifetime('the pool');
   const listen = (): void => {
     const attempt = mainClient.listen(channel, onHint, () => {}); // watches also poll, so a missed hint does no harm
     listening = attempt;
     attempt.catch((error: unknown) => {
-      if (!isOpen || listening !== attempt) return;
+      if (lifetime.isClosed || listening !== attempt) return;
       listening = undefined;
       report(postgresError(error));
     });
@@ -43,11 +44,8 @@ export function createPool(postgres: Postgres, options: PoolOptions): Pool {
       return Promise.any([renewalResult, mainClient.query(text, values, signal)]).catch(() => renewalResult);
     },
     listen() {
-      if (isOpen && listening === undefined) listen();
+      if (!lifetime.isClosed && listening === undefined) listen();
     },
-    async close() {
-      isOpen = false;
-      await Promise.all([mainClient.close(), renewalClient.close()]);
-    },
+    close: () => lifetime.close(() => Promise.all([mainClient.close(), renewalClient.close()])),
   };
 }

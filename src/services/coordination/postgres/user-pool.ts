@@ -1,4 +1,5 @@
 import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import { Lifetime } from '../../../base/waiting/index.ts';
 import type { Connections } from '../../../io/sql/table-access.ts';
 import type { Database } from '../../../io/sql/database.ts';
 import { withSnakeCaseColumns } from '../../../io/sql/query.ts';
@@ -34,7 +35,7 @@ export function listeningPool(
   { channel, hint: onNotification }: Pick<PoolOptions, 'channel' | 'hint'>,
 ): Pool {
   let listening: Promise<() => Promise<unknown>> | undefined;
-  let isOpen = true;
+  const lifetime = new Lifetime('the pool');
   const stop = (): void => {
     // Safe to ignore: other calls report that the server is unreachable.
     listening?.then((end) => end()).catch(() => {});
@@ -44,14 +45,11 @@ export function listeningPool(
     ...databasePool(database),
     lacksHints: listen === undefined,
     listen() {
-      if (!isOpen || listening !== undefined) return;
+      if (lifetime.isClosed || listening !== undefined) return;
       listening = listen?.(channel, onNotification, stop);
       listening?.catch(stop);
     },
-    async close() {
-      isOpen = false;
-      stop();
-    },
+    close: () => lifetime.close(stop),
   };
 }
 

@@ -37,9 +37,6 @@ export function setWakeChannel(store: TransactionStore, wakes: WakeChannel): Wak
   return wakes;
 }
 
-// SHIM: use `setWakeChannel`.
-export const wakeChannels = { set: setWakeChannel };
-
 /** Returns a store's channel. The default reaches the coordinators that use the same store object. */
 export function wakeChannelOf(store: TransactionStore): WakeChannel {
   return (store as WithChannel)[INTERNALS]?.wakes ?? setWakeChannel(store, localChannel());
