@@ -148,12 +148,12 @@ export class Database {
 
   /** @throws InvalidOptionError */
   constructor(options: DatabaseOptions) {
-    const { dialect, connect, maxRetries = 10, clock, random = systemRandom } = options;
+    const { dialect, connect, maxRetries = 10, clock = systemClock, random = systemRandom } = options;
     checkOptionKeys('Database', options, OPTION_KEYS);
     this.dialect = dialect;
     this.#connect = connect;
     this.#maxRetries = checkNumber('maxRetries', maxRetries, { min: 0, integer: true });
-    this.clock = clock ?? systemClock;
+    this.clock = clock;
     this.#random = random;
   }
 

@@ -22,8 +22,8 @@ export interface MemoryStoreOptions extends StoreOptions {
  * process, and other processes cannot see it.
  */
 export function memoryStore(options: MemoryStoreOptions = {}): CoordinationStore {
-  const { clock } = checkOptionKeys('memoryStore', options, `clock ${STORE_KEYS}`);
-  return new EngineStore(new MemoryEngine(clock ?? systemClock), options);
+  const { clock = systemClock } = checkOptionKeys('memoryStore', options, `clock ${STORE_KEYS}`);
+  return new EngineStore(new MemoryEngine(clock), options);
 }
 
 interface Row {

@@ -145,11 +145,11 @@ export async function tryEnterFence(
   operation: FencedOperation,
   commitOn: readonly FenceVerdict[],
 ): Promise<FenceVerdict | null> {
-  const isPostgres = fence.database.dialect === 'postgres';
+  const lockTimeout = lockTimeoutSql[fence.database.dialect === 'postgres' ? 'postgres' : 'mysql'];
   return fence.database.connection(async (query) => {
     await query('BEGIN');
     try {
-      await lockTimeoutSql[isPostgres ? 'postgres' : 'mysql'].begin(query, 100);
+      await lockTimeout.begin(query, 100);
       const verdict = await fence.enter(query, operation);
       await query(commitOn.includes(verdict) ? 'COMMIT' : 'ROLLBACK');
       return verdict;
@@ -158,7 +158,7 @@ export async function tryEnterFence(
       if (classifySqlError(error) === 'conflict') return null;
       throw error;
     } finally {
-      await lockTimeoutSql[isPostgres ? 'postgres' : 'mysql'].end(query);
+      await lockTimeout.end(query);
     }
   });
 }

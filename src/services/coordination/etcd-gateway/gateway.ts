@@ -160,7 +160,7 @@ async function* watch(
   signal: AbortSignal,
 ): AsyncGenerator<EtcdResponse> {
   const controller = new AbortController();
-  const unlink = linkAbort(controller, stopping === undefined ? [signal] : [signal, stopping]);
+  const unlink = linkAbort(controller, [signal, stopping]);
   try {
     yield* new WatchStream(calls.feed, controller.signal).answerAll(requests);
   } catch (error) {

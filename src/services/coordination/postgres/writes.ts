@@ -3,7 +3,7 @@ import { Batch } from '../../../base/waiting/index.ts';
 import { markPrepared } from '../../../io/sql/prepared.ts';
 import type { PutConditions } from '../engine.ts';
 import type { KeyRange } from '../key-range.ts';
-import { sendBatch, type BatchedCall } from '../sql/send-batch.ts';
+import { callInBatch, sendBatch, type BatchedCall } from '../sql/send-batch.ts';
 import type { PostgresRow, PostgresSettings, PostgresValue } from './statements.ts';
 import type { StoreTables } from './tables.ts';
 
@@ -47,11 +47,7 @@ export class WriteBatcher {
    * describe the previous entry.
    */
   run(write: KeyWrite, callerSignal: AbortSignal | undefined): Promise<PostgresRow> {
-    return this.#tables.calls.run(callerSignal, (signal) => {
-      const result = Promise.withResolvers<PostgresRow>();
-      void this.#batch.add({ write, signal, result });
-      return result.promise;
-    });
+    return callInBatch(this.#tables.calls, this.#batch, { write }, callerSignal);
   }
 
   async #send(calls: readonly WriteCall[], signal: AbortSignal): Promise<readonly PostgresRow[]> {

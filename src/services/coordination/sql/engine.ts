@@ -13,7 +13,7 @@ import { RevisionPoller } from '../revision-poller.ts';
 import { RollbackDetector, WRITES_LOST } from '../rollback-detector.ts';
 import { DEFAULT_CAPS, type Listing } from '../store.ts';
 import { storeSchemaOf, StoreTables, type RangeQuery } from './tables.ts';
-import { sendBatch, type BatchedCall } from './send-batch.ts';
+import { callInBatch, sendBatch, type BatchedCall } from './send-batch.ts';
 import { applyWrites, NothingWrittenError, type SqlWrite, type SqlWriteResult } from './writes.ts';
 
 /** How many reads share a statement. */
@@ -120,11 +120,7 @@ export class SqlStoreEngine implements StoreEngine {
 
   /** Resolves with the revision of the change. */
   #changeSession(callerSignal: AbortSignal | undefined, apply: SessionChange['apply']): Promise<string> {
-    return this.#calls.run(callerSignal, (signal) => {
-      const result = Promise.withResolvers<string>();
-      void this.#sessionChanges.add({ apply, signal, result });
-      return result.promise;
-    });
+    return callInBatch(this.#calls, this.#sessionChanges, { apply }, callerSignal);
   }
 
   #applySessionChanges(changes: readonly SessionChange[], signal: AbortSignal): Promise<readonly string[]> {
@@ -173,11 +169,7 @@ export class SqlStoreEngine implements StoreEngine {
   }
 
   #list(range: KeyRange, limit: number, callerSignal?: AbortSignal): Promise<Listing> {
-    return this.#calls.run(callerSignal, (signal) => {
-      const result = Promise.withResolvers<Listing>();
-      void this.#reads.add({ range, limit, signal, result });
-      return result.promise;
-    });
+    return callInBatch(this.#calls, this.#reads, { range, limit }, callerSignal);
   }
 
   async #listAll(queries: readonly RangeQuery[], signal: AbortSignal): Promise<readonly Listing[]> {
@@ -209,11 +201,7 @@ export class SqlStoreEngine implements StoreEngine {
     conditions: PutConditions,
     callerSignal?: AbortSignal,
   ): Promise<bigint | null> {
-    const written = await this.#calls.run(callerSignal, (signal) => {
-      const result = Promise.withResolvers<SqlWriteResult>();
-      void this.#writes.add({ key, base64, conditions, signal, result });
-      return result.promise;
-    });
+    const written = await callInBatch(this.#calls, this.#writes, { key, base64, conditions }, callerSignal);
     if (isError(written)) throw written;
     return written;
   }

@@ -1,13 +1,27 @@
 import type { Cancel } from '../../../base/core/clock.ts';
 import { isQuorateError } from '../../../base/core/errors.ts';
-import { onAbort, unlessAborted } from '../../../base/waiting/index.ts';
-import { markAsMaintenance, isMaintenance } from '../../../io/client/engine-calls.ts';
+import { onAbort, unlessAborted, type Batch } from '../../../base/waiting/index.ts';
+import { isMaintenance, markAsMaintenance, type EngineCalls } from '../../../io/client/engine-calls.ts';
 import { isPermanent } from '../../../io/sql/errors.ts';
 
 /** A call that is waiting to be batched. */
 export interface BatchedCall<Result> {
   readonly signal: AbortSignal;
   readonly result: PromiseWithResolvers<Result>;
+}
+
+/** Makes a call of an engine as part of a batch, whose work must pass its calls to {@link sendBatch}. */
+export function callInBatch<Details, Result>(
+  calls: EngineCalls,
+  batch: Batch<Details & BatchedCall<Result>>,
+  details: Details,
+  callerSignal: AbortSignal | undefined,
+): Promise<Result> {
+  return calls.run(callerSignal, (signal) => {
+    const result = Promise.withResolvers<Result>();
+    void batch.add(Object.assign({ signal, result }, details));
+    return result.promise;
+  });
 }
 
 /**

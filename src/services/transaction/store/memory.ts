@@ -6,13 +6,13 @@ import { checkName } from '../../../io/sql/table.ts';
 import { SortedPages } from '../../../replication/state/collections/sorted-pages.ts';
 import { byPosition, matchesFilter, takePage } from './browse.ts';
 import {
+  allowsChange,
   checkFreshHistory,
-  TransactionCounter,
   hasEnded,
   idToFind,
   LIST_OPTIONS,
   RESTARTED,
-  statesBefore,
+  TransactionCounter,
   type AwaitedRecords,
   type BrowsePosition,
   type BrowseQuery,
@@ -62,10 +62,10 @@ export class MemoryTransactionStore implements TransactionStore {
 
   /** @throws InvalidOptionError */
   constructor(options: MemoryTransactionStoreOptions = {}) {
-    const { maxTransactions = 100_000, clock } = options;
+    const { maxTransactions = 100_000, clock = systemClock } = options;
     checkOptionKeys('MemoryTransactionStore', options, 'maxTransactions clock');
     this.#maxTransactions = checkNumber('maxTransactions', maxTransactions, { min: 1 });
-    this.#clock = clock ?? systemClock;
+    this.#clock = clock;
   }
 
   /** Adds a transaction, unless its id already exists. @throws OverloadedError when the store is full: call `clean` */
@@ -134,7 +134,7 @@ export class MemoryTransactionStore implements TransactionStore {
   #update(id: string, token: number, change: TransactionChange): boolean {
     const { steps = [], dueInMs, ...changes } = change;
     const entry = this.#find(id);
-    if (entry?.token !== token || !allowsChange(entry, change)) return false;
+    if (entry?.token !== token || !allowsChange(entry.state, change.state)) return false;
     for (const step of steps) if (!entry.steps.has(step.name)) entry.steps.set(checkName('step', step.name), step);
     const released = dueInMs !== undefined && { owner: null, dueAt: this.#clock.now() + dueInMs };
     this.#put({ ...entry, ...changes, ...released });
@@ -217,8 +217,4 @@ export class MemoryTransactionStore implements TransactionStore {
       steps: names?.flatMap((name) => entry.steps.get(name) ?? []) ?? [...entry.steps.values()],
     };
   }
-}
-
-function allowsChange(entry: MemoryTransaction, { state }: TransactionChange): boolean {
-  return state === undefined ? !hasEnded(entry.state) : statesBefore[state].includes(entry.state);
 }

@@ -5,10 +5,11 @@ import { defineBuiltInState, type CommandState, type QueryState } from '../../..
 import { parseStoredName } from '../records.ts';
 import { matchesFilter, selectsEnded, takePage } from './browse.ts';
 import {
-  TransactionCounter,
+  allowsChange,
   hasEnded,
   RESTARTED,
   statesBefore,
+  TransactionCounter,
   type AwaitedRecords,
   type BrowsePosition,
   type BrowseQuery,
@@ -205,9 +206,7 @@ export const transactionState = /* @__PURE__ */ defineBuiltInState(
 function update(state: WritableState, id: string, token: number, change: TransactionChange): boolean {
   const { steps = [], dueInMs, ...changes } = change;
   const row = state.rows.get(id);
-  if (row?.token !== token) return false;
-  const next = changes.state;
-  if (next === undefined ? hasEnded(row.state) : !statesBefore[next].includes(row.state)) return false;
+  if (row?.token !== token || !allowsChange(row.state, changes.state)) return false;
   let addedBytes = 0;
   for (const { name, value } of steps) {
     const key = `${id}\0${name}`;

@@ -230,6 +230,11 @@ export function hasEnded(state: TransactionState): boolean {
   return state === 'committed' || state === 'aborted';
 }
 
+/** Whether a transaction in this state accepts a change, which sets the state `next` or leaves it as it is. */
+export function allowsChange(state: TransactionState, next: TransactionState | undefined): boolean {
+  return next === undefined ? !hasEnded(state) : statesBefore[next].includes(state);
+}
+
 /** The name and records with which {@link TransactionStore.restart} continues a transaction. */
 export type FreshHistory = Parameters<TransactionStore['restart']>[2];
 
