@@ -136,8 +136,6 @@ export class Database {
   retriesBusy = false;
   /** Records the driver's pool that this database was created from. Set by `registerPool`. @internal */
   declare readonly poolOrigin?: { readonly pool: object; readonly database: Database };
-  /** The `PinnedConnections` of this database's XA branches. @internal */
-  declare pinnedConnections?: object;
   /** The running relays of this process, each with its table and the name of its destination. @internal */
   declare localRelays?: Set<{ readonly table: string; readonly target: { readonly name: string } }>;
   readonly #connect: DatabaseOptions['connect'];

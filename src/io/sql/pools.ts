@@ -38,6 +38,8 @@ interface PoolState {
   sagaNotifier?: WakeNotifier;
   /** The `Admission` of the pool's XA branches. */
   xaAdmission?: object;
+  /** The `PinnedConnections` of XA branches. They are kept under the `Database`, whose wrappers must not share them. */
+  pinnedConnections?: object;
 }
 
 const poolStates = /* @__PURE__ */ sharedWeakMap<object, PoolState>('poolStates');

@@ -4,6 +4,7 @@
  */
 import { onDeadline, sleepInBackground, holdProcessUntil } from '../../../base/waiting/index.ts';
 import type { Database, TransactionBounds } from '../../../io/sql/database.ts';
+import { poolStateOf } from '../../../io/sql/pools.ts';
 import type { Query } from '../../../io/sql/query.ts';
 
 /**
@@ -54,7 +55,7 @@ export class PinnedConnections {
 
   /** Returns the instance that all branches of a database share. */
   static of(database: Database): PinnedConnections {
-    return (database.pinnedConnections ??= new PinnedConnections(database)) as PinnedConnections;
+    return (poolStateOf(database).pinnedConnections ??= new PinnedConnections(database)) as PinnedConnections;
   }
 
   /**
