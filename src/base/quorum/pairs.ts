@@ -14,7 +14,7 @@ export interface ReadWriteSystem {
   readonly write: QuorumSystem;
 }
 
-/** Distinguishes a read/write pair from a single system. @throws InvalidOptionError for any other value */
+/** Distinguishes a read/write pair from a single system. */
 export function isPair(system: QuorumSystem | ReadWriteSystem): system is ReadWriteSystem {
   return 'read' in system;
 }

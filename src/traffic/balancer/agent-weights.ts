@@ -122,7 +122,6 @@ export class AgentWeights {
   /** The number of servers at which `#adopt` next drops those that have left the balancer. */
   #sweepAtSize = 0;
 
-  /** @throws InvalidOptionError */
   constructor(balancer: Pick<Balancer, 'add' | 'setAvailable' | 'stateOf'> & Partial<Pick<Balancer, 'remove'>>) {
     this.#balancer = balancer;
   }

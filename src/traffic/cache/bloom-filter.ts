@@ -55,7 +55,7 @@ export class BloomFilter {
     this.#words = new Uint32Array(Math.ceil(this.#bits / 32));
   }
 
-  /** Adds a key. @throws InvalidOptionError if the key is not a string */
+  /** Adds a key. */
   add(key: string): void {
     for (const bit of this.#bitsOf(key)) {
       const [word, mask] = [Math.floor(bit / 32), 1 << (bit % 32)];
@@ -66,8 +66,6 @@ export class BloomFilter {
 
   /**
    * Whether the key may have been added. `false` is always right.
-   *
-   * @throws InvalidOptionError if the key is not a string
    */
   has(key: string): boolean {
     return this.#bitsOf(key).every((bit) => (this.#words[Math.floor(bit / 32)]! & (1 << (bit % 32))) !== 0);

@@ -11,7 +11,7 @@ import {
   TimeoutError,
 } from '../../base/core/errors.ts';
 import { Listeners } from '../../base/core/listeners.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkFunction } from '../../base/core/options.ts';
 import { isResourceExhausted } from '../../base/core/reason.ts';
 import { type LogOptions, type Report, Reporter } from '../../base/core/report.ts';
 import { systemRandom, systemClock } from '../../base/core/system.ts';
@@ -170,7 +170,8 @@ function resolveSettings(options: Partial<HealthChecksOptions>): Settings {
 
 /** Combines the options `check` and `isHealthy`. @throws InvalidOptionError */
 function combineChecks({ check, isHealthy }: Partial<HealthChecksOptions>): HealthCheck {
-  if (isHealthy === undefined) return check!;
+  if (isHealthy === undefined)
+    return checkFunction('check', check!, 'a function such as httpCheck(), unless you pass isHealthy');
   return async (node, options) => {
     if (!(await isHealthy(node, options))) throw new QuorateError('health-check-failed', 'isHealthy returned false');
     return check?.(node, options);

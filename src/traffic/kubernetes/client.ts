@@ -1,7 +1,7 @@
 /** A minimal client of the Kubernetes API server: single requests and watches, with timeouts and token renewal. */
 import type { Clock } from '../../base/core/clock.ts';
 import { wasNotSent } from '../../base/core/error-meaning.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError, QuorateError } from '../../base/core/errors.ts';
+import { ClosedError, isQuorateError, TimeoutError, QuorateError } from '../../base/core/errors.ts';
 import { tryParseJson } from '../../base/core/json.ts';
 import { reasonOf } from '../../base/core/reason.ts';
 import { parseRetryAfter } from '../../base/core/system.ts';
@@ -217,16 +217,6 @@ export class KubernetesClient implements AsyncDisposable {
   #describe(call: ApiCall): string {
     return `the call to ${describeCall(call)} at ${this.url}`;
   }
-}
-
-/**
- * Checks that an argument is a Kubernetes client.
- *
- * @throws InvalidOptionError
- */
-export function checkClient(client: KubernetesClient): KubernetesClient {
-  if (typeof (Object(client) as Partial<KubernetesClient>).request === 'function') return client;
-  throw new InvalidOptionError('client', client, 'the result of await connectKubernetes()');
 }
 
 /**

@@ -76,7 +76,7 @@ export class Fleet {
 
   /** @throws InvalidOptionError */
   constructor(store: CoordinationStore, name: string, options: FleetOptions = {}) {
-    const { rollout, gate = null, gateMs = 5000, ttlMs = 15_000 } = checkOptions('options', options);
+    const { rollout, gate = null, gateMs = 5000, ttlMs = 15_000 } = options;
     checkOptionKeys('Fleet', options, 'rollout gate gateMs ttlMs onError log');
     const reporter = (this.#warner = new Reporter(options));
     this.#report = reporter.failures('a member of the fleet has a problem');

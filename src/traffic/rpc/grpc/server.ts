@@ -129,7 +129,6 @@ export class GrpcServer implements AsyncDisposable {
    * Sets the status that the health service (`grpc.health.v1`) reports. Calls are served either way.
    *
    * @param service - a full name, such as `shop.Stock`; omit it for the whole server
-   * @throws InvalidOptionError
    */
   setServing(isServing: boolean, service = ''): void {
     this.#health.set(service, isServing);
