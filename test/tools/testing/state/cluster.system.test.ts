@@ -64,8 +64,10 @@ describe('the faults of a test cluster', () => {
     await expect(cluster.withFaults(() => {})).rejects.toThrow(/await the earlier withFaults/);
     await expect(failing).rejects.toThrow('mine');
     expect(cluster.ids.filter((id) => !cluster.member(id).isRunning)).toEqual([]);
-    const wrong = cluster.withFaults(() => cluster.advance(60_000), { definitionFor: () => 5 as never });
-    await expect(wrong).rejects.toThrow(/definition is 5/);
+    const wrong = cluster.withFaults(() => cluster.advance(60_000), {
+      definitionFor: () => expect.fail('no definition'),
+    });
+    await expect(wrong).rejects.toThrow('no definition');
   });
 
   it('closing the cluster rejects a running `withFaults`', async () => {
