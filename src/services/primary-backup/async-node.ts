@@ -191,21 +191,11 @@ export class AsyncPrimaryBackupNode<Result = unknown>
       return false;
     };
     for (let remainingMs = timeoutMs; ; remainingMs = Math.max(0, startedAt + timeoutMs - clock.now())) {
-      if (this.#rollback === null) {
-        if (
-          await this.#call(
-            options,
-            (node) => isReady(node, remainingMs),
-            async () => false,
-          )
-        )
-          return;
-      } else if (
-        !(await waitAtMost(
-          { clock, timeoutMs: remainingMs, signal },
-          this.#rollback.then(() => true),
-        ))
-      ) {
+      const rolledBack = this.#rollback?.then(() => true);
+      if (rolledBack === undefined) {
+        const attempt = (node: PrimaryBackupNode<Result>): Promise<boolean> => isReady(node, remainingMs);
+        if (await this.#call(options, attempt, async () => false)) return;
+      } else if (!(await waitAtMost({ clock, timeoutMs: remainingMs, signal }, rolledBack))) {
         throw rollingBackError(tuning.id, timeoutMs);
       }
     }
@@ -265,12 +255,7 @@ export class AsyncPrimaryBackupNode<Result = unknown>
    * @param shard - the name of this log in session tokens; needed if a session uses several logs
    */
   positions(shard = 'state'): SessionPositions {
-    const settle = async <Value>(call: () => Value | Promise<Value>): Promise<Value> => {
-      const value = await call();
-      await this.#node.waitForRunningApply();
-      return value;
-    };
-    return { ...this.#position.of(shard), settle };
+    return this.#position.of(shard, () => this.#node.waitForRunningApply());
   }
 
   /** Returns this member's status. On the primary, a failover could lose the entries applied beyond `commitIndex`. */

@@ -30,8 +30,12 @@ export class AppliedPosition {
     return isNew;
   }
 
-  /** Returns the options for a `SessionReplica`. */
-  of(shard: string): SessionPositions {
+  /**
+   * Returns the options for a `SessionReplica`.
+   *
+   * @param waitForRunningApply - resolves when the position includes the entries that a call may have seen
+   */
+  of(shard: string, waitForRunningApply: () => Promise<void>): SessionPositions {
     return {
       positions: () => ({ [shard]: { epoch: this.#epoch, index: this.#index } }),
       onChange: (listener) => {
@@ -40,6 +44,11 @@ export class AppliedPosition {
         return () => void this.#listeners.delete(wrapper);
       },
       endOf: (_, epoch) => this.#lastIndexOfEpoch(this.#state!, epoch),
+      settle: async (call) => {
+        const value = await call();
+        await waitForRunningApply();
+        return value;
+      },
     };
   }
 

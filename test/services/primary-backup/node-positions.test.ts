@@ -120,7 +120,7 @@ describe('after a failover that lost a write', () => {
 it('AppliedPosition notifies every listener that has not unsubscribed', () => {
   const position = new AppliedPosition();
   const told: string[] = [];
-  const stops = ['a', 'b', 'c'].map((name) => position.of('s').onChange!(() => told.push(name)));
+  const stops = ['a', 'b', 'c'].map((name) => position.of('s', async () => {}).onChange!(() => told.push(name)));
   stops[1]!();
   position.advanced({ term: 1, index: 1 });
   expect(told).toEqual(['a', 'c']);
@@ -139,5 +139,5 @@ it('`endOf()` returns 0 for an epoch that an up-to-date epoch record does not li
   };
   const position = new AppliedPosition();
   position.restored(state);
-  expect([2, 3].map((epoch) => position.of('s').endOf!('s', epoch))).toEqual([5, 0]);
+  expect([2, 3].map((epoch) => position.of('s', async () => {}).endOf!('s', epoch))).toEqual([5, 0]);
 });

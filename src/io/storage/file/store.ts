@@ -55,11 +55,7 @@ export class JournalState {
 
   /** Returns a group's state, creating it if necessary. */
   group(name: string): GroupState {
-    const existing = this.groups.get(name);
-    if (existing !== undefined) return existing;
-    const group = new GroupState(name);
-    this.groups.set(name, group);
-    return group;
+    return this.groups.getOrInsertComputed(name, () => new GroupState(name));
   }
 
   /** The segments and the checkpoints. */
