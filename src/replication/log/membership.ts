@@ -1,5 +1,6 @@
 /** Validates membership changes, and computes the steps from the current members to the requested ones. */
 import { InvalidOptionError } from '../../base/core/errors.ts';
+import { isObject } from '../../base/core/is-object.ts';
 import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
 import { checkList } from '../../base/core/options.ts';
 import type { Transport } from '../../base/core/transport.ts';
@@ -93,6 +94,9 @@ export function parseMembership(value: unknown): Membership | undefined {
  * @throws InvalidOptionError
  */
 export function checkChange(change: MembershipRequest, transport: Transport): MembershipChange {
+  // A client's request may hold any value.
+  if (!isObject(change))
+    throw new InvalidOptionError('change', change, "an object such as { type: 'remove', member: 'c' }");
   switch (change.type) {
     case 'set': {
       const check = (option: 'voters' | 'learners'): Member[] =>

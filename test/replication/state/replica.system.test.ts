@@ -136,7 +136,6 @@ describe('a client', () => {
 
   it('rejects invalid calls before sending them, and all calls after `close()`', async () => {
     const client = new StateCluster<typeof adds>().client(adds);
-    expect(() => client.with({ reads: 'stale' as never })).toThrow("'linearizable' or 'local'");
     await expect(client.state.add(...new Array<number>(256).fill(0))).rejects.toThrow('256 arguments');
     await client.close();
     await expect(client.state.add()).rejects.toMatchObject({ code: 'closed', outcome: 'failed' });

@@ -1,4 +1,5 @@
 import { describeValue, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { isObject } from '../../../base/core/is-object.ts';
 import { checkKey, type Key } from '../../../base/core/key.ts';
 import { checkOptionKeys } from '../../../base/core/options.ts';
 
@@ -140,7 +141,8 @@ export function identityOf(key: StateKey): Key {
 
 /** Converts a range to an interval of keys. @throws InvalidOptionError */
 export function intervalOf(range: Range<StateKey>): Interval {
-  if (Array.isArray(range))
+  // A bare key would select the whole map, which a command might then delete.
+  if (!isObject(range) || Array.isArray(range))
     throw new InvalidOptionError('range', range, 'an object such as { prefix } or { from, to }');
   checkOptionKeys('the range of an orderedMap', range, 'from to prefix reverse');
   const { from, to, prefix } = range as Partial<Interval> & {
