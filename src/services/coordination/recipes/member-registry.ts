@@ -1,6 +1,5 @@
 import { Lifetime } from '../../../base/waiting/index.ts';
 import type { EndpointSource } from '../../../traffic/members/member-source.ts';
-import { sharedWeakMap } from '../../../base/core/copies.ts';
 import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { followMembership } from '../../../replication/membership/endpoints.ts';
@@ -19,9 +18,6 @@ import {
   type ServiceRegistration,
   type ServiceRegistry,
 } from './service-instance.ts';
-
-/** The metadata keys in use by registrations. Tracked per member, since a member may have several registries. */
-const usedKeys = /* @__PURE__ */ sharedWeakMap<Membership, Set<string>>('usedKeys');
 
 /**
  * A service registry that needs no store. Each member of a `quorate/membership` group lists its services in its
@@ -133,11 +129,10 @@ class MemberRegistration implements ServiceRegistration {
 
   constructor(membership: Membership, service: string, instance: RegisteredInstance) {
     const prefix = prefixOf(service);
-    const used = usedKeys.get(membership) ?? new Set();
     let number = 0;
-    while (used.has(prefix + number)) number++;
+    while (membership.serviceKeys.has(prefix + number)) number++;
     this.#key = prefix + number;
-    usedKeys.set(membership, used.add(this.#key));
+    membership.serviceKeys.add(this.#key);
     this.#membership = membership;
     this.#service = service;
     this.#instance = instance;
@@ -180,7 +175,7 @@ class MemberRegistration implements ServiceRegistration {
   }
 
   async #close(): Promise<void> {
-    usedKeys.get(this.#membership)!.delete(this.#key);
+    this.#membership.serviceKeys.delete(this.#key);
     try {
       await this.#membership.setMetadataEntry(this.#key, null);
     } catch (error) {
