@@ -2,7 +2,7 @@
 import type { Follower } from '../../base/waiting/feed.ts';
 import { QuorateError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reporter, type Report, type ReportOptions } from '../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
 import { systemRandom } from '../../base/core/system.ts';
 import { Feed, onAbort } from '../../base/waiting/index.ts';
 import type { EndpointSource } from '../members/member-source.ts';
@@ -92,8 +92,7 @@ export class KubernetesEndpoints implements EndpointSource {
     const selector = (this.#selector = checkSelector(options, client));
     const query = { labelSelector: `kubernetes.io/service-name=${selector.service}` };
     const stop = new AbortController();
-    this.#report = reporter(
-      { ...options, clock: client.clock },
+    this.#report = new Reporter({ ...options, clock: client.clock }).failures(
       'the server list from Kubernetes could not be fully updated',
     );
     this.#unstartedWatch = new ListWatch({

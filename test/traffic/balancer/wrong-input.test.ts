@@ -68,7 +68,6 @@ describe.each(Object.entries(strategies))('%s', (_, makeOne) => {
   });
 });
 
-const { RetryBudget } = layers;
 const send = (): number => 1;
 const calls: Readonly<Record<string, () => unknown>> = {
   'a string for a list, in replaceNodes': () => balancers.replaceNodes(make(), 'a:80'),
