@@ -261,7 +261,11 @@ describe('MemberRegistry', () => {
 
 it.each(['close', Symbol.asyncDispose] as const)('an update cannot revive a registration after %s', async (end) => {
   const setMetadataEntry = vi.fn(async () => {});
-  const registry = new MemberRegistry({ setMetadataEntry, ended: new AbortController().signal } as never);
+  const registry = new MemberRegistry({
+    setMetadataEntry,
+    serviceKeys: new Set(),
+    ended: new AbortController().signal,
+  } as never);
   const registration = await registry.register('shop', { address: 'a:1' });
   await registration[end]();
   await expect(registration.drain()).rejects.toMatchObject({ code: 'closed' });
