@@ -26,14 +26,12 @@ export function shared<Value>(name: string, value: Value): Value {
   return (systemGlobals as Record<symbol, Value>)[key] ?? value;
 }
 
-/** Returns a `WeakMap` shared by all loaded copies of this package, so that they recognize each other's objects. */
+/**
+ * Returns a side table that all copies share. Use it only for objects that the package does not create, such as a
+ * user's pool, with one table for each kind of object. Our own objects have {@link INTERNALS}.
+ */
 export function sharedWeakMap<Key extends object, Value>(name: string): WeakMap<Key, Value> {
   return shared(name, new WeakMap<Key, Value>());
-}
-
-/** A `WeakSet` for values that a user can pass from one copy to another. */
-export function sharedWeakSet<Value extends object>(name: string): WeakSet<Value> {
-  return shared(name, new WeakSet<Value>());
 }
 
 interface SharedClass<Instance> {

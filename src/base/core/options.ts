@@ -1,7 +1,7 @@
 /** Validation of user options: checks of values, and detection of unknown or misspelled option names. */
 import { InvalidOptionError, QuorateError } from './errors.ts';
 import { isObject } from './is-object.ts';
-import { resolveLogOption, resolveOnError, createWarnOnce, warnerOf, type WarningOwner } from './report.ts';
+import { resolveLogOption, resolveOnError, Reporter, processWarner, type Warner } from './report.ts';
 import { findIntendedOption, isWithinEditDistance } from './spelling.ts';
 
 const MAX_SAFE_INTEGER = 2 ** 53 - 1;
@@ -150,8 +150,7 @@ function parseKeys(keys: string): ReadonlySet<string> {
  *
  * @param apiName - the name of the public function or class that accepts the options
  * @param keys - all keys of `Options`, separated by whitespace; the compiler checks the list
- * @param owner - the object whose method is called. Each warning is emitted once per owner, unless the options include
- *   their own `log`.
+ * @param warner - of the object whose method is called. Options with their own `log` use that instead.
  * @returns the options
  * @throws QuorateError with code `unknown-option`; InvalidOptionError for an invalid `log` or `onError`
  */
@@ -159,7 +158,7 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
   apiName: string,
   options: Options,
   keys: Keys & NoInfer<AllKeys<NonNullable<Options>, Keys>>,
-  owner?: WarningOwner,
+  warner: Warner = processWarner,
 ): Options {
   if (!isObject(options)) return options;
   const knownKeys = parseKeys(keys);
@@ -172,9 +171,8 @@ export function checkOptionKeys<Options extends object | undefined, const Keys e
     const intended = findIntendedOption(key, values, [...knownKeys]);
     if (intended !== undefined) throw misspelledOptionError(apiName, key, intended);
     const problem = `${key} is not an option of ${apiName}, and is ignored`;
-    const warnOnce =
-      knownKeys.has('log') && values['log'] !== undefined ? createWarnOnce(options) : warnerOf(owner ?? {});
-    warnOnce(problem, 'unknown-option', () => `${problem}; remove it, or look up the options in the API docs`);
+    const target = knownKeys.has('log') && values['log'] !== undefined ? new Reporter(options) : warner;
+    target.warnOnce('unknown-option', problem, () => `${problem}; remove it, or look up the options in the API docs`);
   }
   return options;
 }

@@ -48,95 +48,6 @@ type ReporterOptions<Details extends readonly unknown[]> = LogOptions & {
 type FieldsOf<Details extends readonly unknown[]> = (...details: Details) => Readonly<Record<string, unknown>>;
 
 /**
- * Creates the function with which an object reports background failures.
- *
- * @param event - a constant string that says what failed
- * @param fieldsOf - converts the extra arguments of `onError` to log fields, which must contain no secrets.
- *   `isDead: true` marks work that failed permanently. Such failures are counted even while warnings are throttled.
- */
-export function reporter<Details extends readonly unknown[] = []>(
-  options: ReporterOptions<Details>,
-  event: string,
-  fieldsOf?: FieldsOf<Details>,
-): Report<Details> {
-  const { clock = systemClock } = options;
-  const toListener = listenerReporter(options, event, fieldsOf);
-  if (toListener) return toListener;
-  const shouldWarn = createThrottle(REPEAT_AFTER_MS);
-  let deadCount = 0;
-  const printSummary = (): void => {
-    warnProcess(`${event}: ${deadCount} more are dead; set onError or log to see each`, {});
-    deadCount = 0;
-  };
-  return (error, ...details) => {
-    const kind = kindOf(error);
-    const logFields = fieldsOf?.(...details) ?? {};
-    const isDead = logFields['isDead'] === true;
-    if (!shouldWarn(isDead ? `dead ${kind}` : kind, clock.now())) {
-      if (isDead && deadCount++ === 0) clock.after(SUMMARY_AFTER_MS, printSummary);
-      return;
-    }
-    const fields = Object.entries(logFields).map(([name, value]) => `${name}: ${reasonOf(value)}`);
-    warnOfFailure(fields.length === 0 ? event : `${event} (${fields.join(', ')})`, error);
-  };
-}
-
-/** A {@link reporter} for failures without details, which adds less to a small bundle. */
-export function reporterLite(options: ReporterOptions<[]>, event: string): Report {
-  const { clock = systemClock } = options;
-  const shouldWarn = createThrottle(REPEAT_AFTER_MS);
-  return (
-    listenerReporter(options, event) ??
-    ((error) => {
-      if (shouldWarn(kindOf(error), clock.now())) warnOfFailure(event, error);
-    })
-  );
-}
-
-/** Reports to `onError`, or else to `log`. Returns undefined if neither is set. */
-function listenerReporter<Details extends readonly unknown[]>(
-  options: ReporterOptions<Details>,
-  event: string,
-  fieldsOf?: FieldsOf<Details>,
-): Report<Details> | undefined {
-  const onError = resolveOnError(options);
-  const log = resolveLogOption(options);
-  if (onError) return (error, ...details) => callListeners(() => onError(error as never, ...details));
-  return log && ((error, ...details) => callListeners(() => log('error', event, { ...fieldsOf?.(...details), error })));
-}
-
-/** Failures of the same kind share a throttle. */
-function kindOf(error: unknown): string {
-  const { code } = Object(error) as { readonly code?: unknown };
-  return typeof code === 'string' ? code : reasonOf(error).replace(/\d+/g, '');
-}
-
-function warnOfFailure(event: string, error: unknown): void {
-  const { code, stack } = Object(error) as { readonly code?: unknown; readonly stack?: string };
-  const details = typeof code === 'string' ? { code } : { ...(stack !== undefined && { detail: stack }) };
-  warnProcess(`${event}: ${reasonOf(error)}`, details);
-}
-
-/** Creates a throttle that returns true at most once every `ms` milliseconds for each kind. */
-function createThrottle(ms: number): (kind: string, now: number) => boolean {
-  const lastAllowedAt = new Map<string, number>();
-  return (kind, now) => {
-    if (now - (lastAllowedAt.get(kind) ?? -Infinity) < ms) return false;
-    lastAllowedAt.delete(kind);
-    if (lastAllowedAt.size === MAX_KINDS) lastAllowedAt.delete(lastAllowedAt.keys().next().value!);
-    lastAllowedAt.set(kind, now);
-    return true;
-  };
-}
-
-let isFirstOccurrence = /* @__PURE__ */ createThrottle(Infinity);
-
-/** Resets the deduplication of {@link warn}, for tests that share a process. */
-export function resetWarnings(): void {
-  isFirstOccurrence = createThrottle(Infinity);
-}
-
-/**
  * Sends the warnings and background failures of one part to its `log` or `onError`. A part creates one, and passes it
  * to its inner parts.
  *
@@ -170,8 +81,9 @@ export class Reporter<Details extends readonly unknown[] = []> implements Warner
   }
 
   warnOnce(code: WarningCode, kind: string, describe: () => string = () => kind): void {
-    if (this.#log === undefined) return warnProcessOnce(kind, code, describe);
-    if ((this.#isFirst ??= createThrottle(Infinity))(kind, 0)) this.warn(code, describe());
+    if (this.#log === undefined) {
+      if (isFirstOccurrence(kind, 0)) warnProcess(describe(), { code });
+    } else if ((this.#isFirst ??= createThrottle(Infinity))(kind, 0)) this.warn(code, describe());
   }
 
   /**
@@ -182,7 +94,10 @@ export class Reporter<Details extends readonly unknown[] = []> implements Warner
    *   `isDead: true` marks work that failed permanently. Such failures are counted even while warnings are throttled.
    */
   failures(event: string, fieldsOf?: FieldsOf<Details>): Report<Details> {
-    return reporter(this.options, event, fieldsOf);
+    const [onError, log] = [resolveOnError(this.options), this.#log];
+    if (onError) return (error, ...details) => callListeners(() => onError(error as never, ...details));
+    if (log === undefined) return reportAsWarnings(this.options.clock ?? systemClock, event, fieldsOf);
+    return (error, ...details) => callListeners(() => log('error', event, { ...fieldsOf?.(...details), error }));
   }
 }
 
@@ -201,65 +116,61 @@ export interface Warner {
 /** Emits process warnings, for a primitive that has no `log` option. */
 export const processWarner: Warner = /* @__PURE__ */ new Reporter({});
 
-/** Warns of a problem, such as an unknown option: through `log` if given, otherwise once as a process warning. */
-export function warn(options: LogOptions, code: string, message: string): void {
-  const log = resolveLogOption(options);
-  if (log !== undefined) log('warn', message, { code });
-  else warnOnce(message, code, () => message);
-}
-
-/** Warns only the first time for each `kind`. The message is built lazily. */
-export type WarnOnce = (kind: string, code: string, describe: () => string) => void;
-
-const warnProcessOnce: WarnOnce = (kind, code, describe) => {
-  if (isFirstOccurrence(kind, 0)) warnProcess(describe(), { code });
-};
-
-let activeWarnOnce = warnProcessOnce;
-
-/**
- * Warns on behalf of a primitive that has no `log` option. Emits a process warning, except inside
- * {@link redirectWarnings}. Objects with `log` use {@link createWarnOnce}.
- */
-export const warnOnce: WarnOnce = (kind, code, describe) => activeWarnOnce(kind, code, describe);
-
-/**
- * Runs a synchronous call, and redirects its warnings to `owner`. Use it for primitives without a `log` option, such as
- * a shared codec.
- */
-export function redirectWarnings<Result>(owner: WarnOnce, call: () => Result): Result {
-  const outer = activeWarnOnce;
-  if (owner !== warnOnce) activeWarnOnce = owner;
-  try {
-    return call();
-  } finally {
-    activeWarnOnce = outer;
-  }
-}
-
-/** Creates an object's own {@link WarnOnce}, which writes to its `log` if it has one. */
-export function createWarnOnce(options: LogOptions): WarnOnce {
-  const log = resolveLogOption(options);
-  if (log === undefined) return warnOnce;
-  const isFirst = createThrottle(Infinity);
-  return (kind, code, describe) => {
-    if (isFirst(kind, 0)) callListeners(() => log('warn', describe(), { code }));
+/** Reports failures as process warnings, at most once a minute for each kind. */
+function reportAsWarnings<Details extends readonly unknown[]>(
+  clock: Clock,
+  event: string,
+  fieldsOf?: FieldsOf<Details>,
+): Report<Details> {
+  const shouldWarn = createThrottle(REPEAT_AFTER_MS);
+  let deadCount = 0;
+  const printSummary = (): void => {
+    warnProcess(`${event}: ${deadCount} more are dead; set onError or log to see each`, {});
+    deadCount = 0;
+  };
+  return (error, ...details) => {
+    const kind = kindOf(error);
+    const logFields = fieldsOf?.(...details) ?? {};
+    const isDead = logFields['isDead'] === true;
+    if (!shouldWarn(isDead ? `dead ${kind}` : kind, clock.now())) {
+      if (isDead && deadCount++ === 0) clock.after(SUMMARY_AFTER_MS, printSummary);
+      return;
+    }
+    const fields = Object.entries(logFields).map(([name, value]) => `${name}: ${reasonOf(value)}`);
+    warnOfFailure(fields.length === 0 ? event : `${event} (${fields.join(', ')})`, error);
   };
 }
 
-/** The scope in which warnings are deduplicated: an object's {@link WarnOnce}, or its long-lived options object. */
-export type WarningOwner = WarnOnce | LogOptions | Warner;
+/** Failures of the same kind share a throttle. */
+function kindOf(error: unknown): string {
+  const { code } = Object(error) as { readonly code?: unknown };
+  return typeof code === 'string' ? code : reasonOf(error).replace(/\d+/g, '');
+}
 
-const warners = /* @__PURE__ */ new WeakMap<LogOptions, WarnOnce>();
+function warnOfFailure(event: string, error: unknown): void {
+  const { code, stack } = Object(error) as { readonly code?: unknown; readonly stack?: string };
+  const details = typeof code === 'string' ? { code } : { ...(stack !== undefined && { detail: stack }) };
+  warnProcess(`${event}: ${reasonOf(error)}`, details);
+}
 
-/**
- * Returns the function that emits deduplicated warnings for `owner`. For an options object it is created lazily and
- * cached, so there is no cost until a warning occurs.
- */
-export function warnerOf(owner: WarningOwner): WarnOnce {
-  if (typeof owner === 'function') return owner;
-  if (owner instanceof Reporter) return (kind, code, describe) => owner.warnOnce(code as WarningCode, kind, describe);
-  return warners.getOrInsertComputed(owner as LogOptions, createWarnOnce);
+/** Creates a throttle that returns true at most once every `ms` milliseconds for each kind. */
+function createThrottle(ms: number): (kind: string, now: number) => boolean {
+  const lastAllowedAt = new Map<string, number>();
+  return (kind, now) => {
+    if (now - (lastAllowedAt.get(kind) ?? -Infinity) < ms) return false;
+    lastAllowedAt.delete(kind);
+    if (lastAllowedAt.size === MAX_KINDS) lastAllowedAt.delete(lastAllowedAt.keys().next().value!);
+    lastAllowedAt.set(kind, now);
+    return true;
+  };
+}
+
+/** Deduplicates the process warnings of all reporters. */
+let isFirstOccurrence = /* @__PURE__ */ createThrottle(Infinity);
+
+/** Resets the deduplication of process warnings, for tests that share a process. */
+export function resetWarnings(): void {
+  isFirstOccurrence = createThrottle(Infinity);
 }
 
 /** Adapts the option `log` to a {@link Log}. @throws InvalidOptionError */

@@ -1,6 +1,5 @@
 /** Portable access to the platform's clock, timers, random numbers and hash functions. */
 import type { Cancel, Clock } from './clock.ts';
-import { InvalidOptionError } from './errors.ts';
 import { heapFlagsOf, oldSpaceBytes, usedOldBytes } from './heap-size.ts';
 import { inMicrotask } from './microtask.ts';
 import { parseWaitMs } from './reason.ts';
@@ -34,17 +33,6 @@ export const systemClock: Clock = {
   wall: () => Date.now(),
   soon: runAfterIo,
 };
-
-/**
- * Checks the option `clock`, and returns it. The default is the system clock.
- *
- * @throws InvalidOptionError if the value is not a clock
- */
-export function checkClock(clock: Clock = systemClock): Clock {
-  const { now, after } = Object(clock) as Partial<Clock>;
-  if (typeof now === 'function' && typeof after === 'function') return clock;
-  throw new InvalidOptionError('clock', clock, 'a Clock, such as systemClock of quorate/core');
-}
 
 /**
  * Returns `now()` of {@link systemClock}. All callers share this one function, so that JavaScript engines can inline

@@ -4,7 +4,7 @@
  * a hold.
  */
 import type { Cancel, Clock } from '../core/clock.ts';
-import { sharedWeakSet } from '../core/copies.ts';
+import { sharedSymbol } from '../core/copies.ts';
 import { hasRealTimers, isFake, isWorkerd } from '../core/system.ts';
 import type { SimulatedClock } from './simulated.ts';
 import { LONGEST_TIMER_MS } from './timers.ts';
@@ -82,15 +82,14 @@ export function processHolds(): number {
   return holds;
 }
 
-const backgroundSignals = /* @__PURE__ */ sharedWeakSet<AbortSignal>('backgroundSignals');
+const BACKGROUND = /* @__PURE__ */ sharedSymbol('background');
 
 /** Marks a signal as belonging to background work, whose sockets should not keep the process alive. */
 export function markAsBackground(signal: AbortSignal): AbortSignal {
-  backgroundSignals.add(signal);
-  return signal;
+  return Object.defineProperty(signal, BACKGROUND, { value: true });
 }
 
 /** Whether {@link markAsBackground} has marked the signal. */
 export function isBackgroundSignal(signal: AbortSignal): boolean {
-  return backgroundSignals.has(signal);
+  return BACKGROUND in signal;
 }

@@ -8,7 +8,7 @@ import type { Cancel } from '../core/clock.ts';
 import { sharedSymbol } from '../core/copies.ts';
 import { isQuorateError, TimeoutError } from '../core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../core/options.ts';
-import { reporter, warn, type LogOptions, type Report, type ReportOptions } from '../core/report.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../core/report.ts';
 import { systemClock } from '../core/system.ts';
 import { waitAtMost } from './timeout.ts';
 import { onDeadline } from './timers.ts';
@@ -32,10 +32,11 @@ export interface StopOnSignalsOptions extends ReportOptions {
   readonly exitAfterMs?: number;
 }
 
-interface StopHook extends LogOptions {
+interface StopHook {
   readonly stop: () => unknown;
   readonly timeoutMs: number;
   readonly exitAfterMs: number | undefined;
+  readonly warner: Warner;
   readonly report: Report;
   /** Whether the program has not asked for this hook; see {@link stopBeforeDefaultExit}. */
   readonly isImplicit?: boolean;
@@ -81,12 +82,13 @@ let recentSignal: NodeJS.Signals | undefined;
 export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions = {}): Cancel {
   checkOptionKeys('stopOnSignals', options, 'timeoutMs exitAfterMs onError log');
   const { exitAfterMs } = options;
+  const reporter = new Reporter(options);
   return register({
     stop,
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, DURATION_RANGE),
     exitAfterMs: exitAfterMs === undefined ? undefined : checkNumber('exitAfterMs', exitAfterMs, DURATION_RANGE),
-    log: options.log,
-    report: reporter(options, NOT_STOPPED),
+    warner: reporter,
+    report: reporter.failures(NOT_STOPPED),
   });
 }
 
@@ -96,9 +98,10 @@ export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions
  * the program has registered, which may still use it, and the process exits after `timeoutMs` even if it has not.
  */
 export function stopBeforeDefaultExit(stop: () => unknown, options: ReportOptions & { timeoutMs: number }): Cancel {
-  const { timeoutMs, log } = options;
-  const report = reporter(options, NOT_STOPPED);
-  return register({ stop, timeoutMs, log, report, exitAfterMs: undefined, isImplicit: true });
+  const { timeoutMs } = options;
+  const warner = new Reporter(options);
+  const report = warner.failures(NOT_STOPPED);
+  return register({ stop, timeoutMs, warner, report, exitAfterMs: undefined, isImplicit: true });
 }
 
 function register(hook: StopHook): Cancel {
@@ -171,9 +174,9 @@ function exitDelayMs(): number {
  * Ends the process if the program's own signal handler has not done so in time. Otherwise it would keep accepting
  * requests after its components have closed.
  */
-function exitAfterGracePeriod(signal: NodeJS.Signals, logging: LogOptions): void {
+function exitAfterGracePeriod(signal: NodeJS.Signals, { warner }: StopHook): void {
   const problem = `the program's handler of ${signal} did not end the process in time, so it ends now`;
-  warn(logging, 'timeout', `${problem}; end it in that handler, or set exitAfterMs of stopOnSignals`);
+  warner.warn('timeout', `${problem}; end it in that handler, or set exitAfterMs of stopOnSignals`);
   setImmediate(exit, signal);
 }
 

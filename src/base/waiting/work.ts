@@ -40,22 +40,26 @@ export interface DrainableWork {
   resume?(): void;
 }
 
-/**
- * All registered components. The references are weak, because a process that crashes in a simulation never unregisters
- * its components, which would leak.
- */
-const registry = /* @__PURE__ */ shared('work.registry', /* @__PURE__ */ new Set<WeakRef<DrainableWork>>());
-/** The components that `closeAfterDrain` has paused, and that `resumeWork` may restart. */
-const drained = /* @__PURE__ */ shared('work.drained', /* @__PURE__ */ new Set<DrainableWork>());
-
-interface ShutdownState {
+/** The work of the whole process, whichever copy of the package runs it. */
+interface ProcessWork {
+  /**
+   * All registered components. The references are weak, because a process that crashes in a simulation never
+   * unregisters its components, which would leak.
+   */
+  readonly registry: Set<WeakRef<DrainableWork>>;
+  /** The components that `closeAfterDrain` has paused, and that `resumeWork` may restart. */
+  readonly drained: Set<DrainableWork>;
   /** The number of engines that are being closed from `stopOnSignals` callbacks. */
   closingEngines: number;
   /** Returns whether the caller runs inside a `stopOnSignals` callback. Undefined until the first signal arrives. */
   isInStopFunction?: (() => boolean) | undefined;
 }
 
-const shutdown = /* @__PURE__ */ shared<ShutdownState>('work.shutdown', { closingEngines: 0 });
+const all = /* @__PURE__ */ shared<ProcessWork>('work', {
+  registry: /* @__PURE__ */ new Set(),
+  drained: /* @__PURE__ */ new Set(),
+  closingEngines: 0,
+});
 
 /**
  * Registers work until the returned function is called. The caller must retain that function, which protects the work
@@ -64,13 +68,13 @@ const shutdown = /* @__PURE__ */ shared<ShutdownState>('work.shutdown', { closin
 export function addWork(work: DrainableWork): Cancel {
   // eslint-disable-next-line no-restricted-globals -- only work that can never run again is collected
   const reference = new WeakRef(work);
-  registry.add(reference);
-  return Object.assign(() => void registry.delete(reference), { work });
+  all.registry.add(reference);
+  return Object.assign(() => void all.registry.delete(reference), { work });
 }
 
 function registeredWork(): DrainableWork[] {
-  for (const reference of registry) if (reference.deref() === undefined) registry.delete(reference);
-  return Array.from(registry, (reference) => reference.deref()!);
+  for (const reference of all.registry) if (reference.deref() === undefined) all.registry.delete(reference);
+  return Array.from(all.registry, (reference) => reference.deref()!);
 }
 
 /** Drains the components that serve requests first, then handlers and background work concurrently. Never rejects. */
@@ -105,19 +109,19 @@ export function workOf(owners: readonly unknown[]): DrainableWork[] {
 
 /** Records that a shutdown signal has arrived. `isInside` returns whether it is called from within a stop function. */
 export function setStopping(isInside: () => boolean): void {
-  shutdown.isInStopFunction = isInside;
+  all.isInStopFunction = isInside;
 }
 
 /** Clears all registered work and the shutdown state, for tests that share a process. */
 export function resetWork(): void {
-  registry.clear();
-  drained.clear();
-  shutdown.isInStopFunction = undefined;
+  all.registry.clear();
+  all.drained.clear();
+  all.isInStopFunction = undefined;
 }
 
 /** Whether a shutdown signal has arrived. */
 export function isProcessStopping(): boolean {
-  return shutdown.isInStopFunction !== undefined;
+  return all.isInStopFunction !== undefined;
 }
 
 /**
@@ -135,12 +139,12 @@ export function closeAfterDrain(
   close: () => Promise<void>,
   appWork: readonly DrainableWork[] = [],
 ): Promise<void> {
-  if (shutdown.isInStopFunction?.() !== true) return close();
+  if (all.isInStopFunction?.() !== true) return close();
   const components = registeredWork().filter((work) => 'isBusy' in work || appWork.includes(work));
   const isBusy = components.some((work) => work.owner !== owner && work.isBusy?.());
-  if (isBusy) for (const work of components) drained.add(work);
-  shutdown.closingEngines++;
-  return (isBusy ? drainTogether(components).then(close) : close()).finally(() => shutdown.closingEngines--);
+  if (isBusy) for (const work of components) all.drained.add(work);
+  all.closingEngines++;
+  return (isBusy ? drainTogether(components).then(close) : close()).finally(() => all.closingEngines--);
 }
 
 /**
@@ -148,7 +152,7 @@ export function closeAfterDrain(
  * callback waits for a paused worker. Does nothing while an engine is closing.
  */
 export function resumeWork(): void {
-  if (shutdown.closingEngines > 0) return;
-  for (const work of drained) work.resume?.();
-  drained.clear();
+  if (all.closingEngines > 0) return;
+  for (const work of all.drained) work.resume?.();
+  all.drained.clear();
 }

@@ -1,4 +1,4 @@
-import { unlessAborted, withAnySignal } from '../../base/waiting/index.ts';
+import { unlessAborted, withAnySignal, Lifetime } from '../../base/waiting/index.ts';
 import { MAX_RECORDS, type RecordPage, type StreamInfo } from './engine.ts';
 import type { Log } from './log.ts';
 
@@ -11,7 +11,7 @@ const MAX_PAGES = 16;
 export class ReadAhead {
   readonly #log: Log;
   readonly #info: StreamInfo;
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the reader');
   /** The prefetched pages of each partition, in offset order. A failed request resolves to `null`. */
   readonly #queues = new Map<number, { readonly from: number; readonly page: Promise<RecordPage | null> }[]>();
 
@@ -31,7 +31,7 @@ export class ReadAhead {
   }
 
   close(): void {
-    this.#closed.abort();
+    void this.#lifetime.close();
     for (const partition of this.#queues.keys()) this.#drop(partition);
   }
 
@@ -57,14 +57,14 @@ export class ReadAhead {
     // again to verify that it was not lost.
     const first = caps.reusesOffsets === true ? (records.at(-1)?.offset ?? from) : next;
     const step = first - from;
-    if (step <= 0 || caps.fetchesAhead === true || this.#closed.signal.aborted) return;
+    if (step <= 0 || caps.fetchesAhead === true || this.#lifetime.isClosed) return;
     const queue = this.#queues.get(partition) ?? [];
     this.#queues.set(partition, queue);
     // The start of the page after next is predictable only after a full page without gaps.
     const depth = records.length === MAX_RECORDS && next - from === MAX_RECORDS ? DEPTH : 1;
     while (queue.length < depth && log.pagesAhead < MAX_PAGES && next + (queue.length + 1) * step < end) {
       const offset = first + queue.length * step;
-      const page = withAnySignal([this.#closed.signal, log.link.closed], (combined) =>
+      const page = withAnySignal([this.#lifetime.signal, log.link.closed], (combined) =>
         log.link.attempt(combined, (signal) => log.read(this.#info, partition, offset, signal)),
       );
       queue.push({ from: offset, page: page.catch(() => null) });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isInstance, shared, sharedSymbol, sharedWeakMap, sharedWeakSet } from '../../../src/base/core/copies.ts';
+import { isInstance, shared, sharedSymbol, sharedWeakMap } from '../../../src/base/core/copies.ts';
 import { errorClassOf, InvalidOptionError, QuorateError, TimeoutError } from '../../../src/base/core/errors.ts';
 import { VERSION } from '../../../src/base/core/version.ts';
 
@@ -16,8 +16,7 @@ it('`shared` returns the first value that was registered under a name', () => {
 it('weak collections with the same name have the same contents', () => {
   const key = {};
   sharedWeakMap('test.map').set(key, 1);
-  sharedWeakSet('test.set').add(key);
-  expect([sharedWeakMap('test.map').get(key), sharedWeakSet('test.set').has(key)]).toEqual([1, true]);
+  expect(sharedWeakMap('test.map').get(key)).toBe(1);
 });
 
 it('a shared symbol depends on the version', () => {

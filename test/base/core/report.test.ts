@@ -1,35 +1,35 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { toLog } from '../../../src/base/core/log.ts';
-import { reporter, warn, createWarnOnce, redirectWarnings, warnOnce } from '../../../src/base/core/report.ts';
+import { Reporter } from '../../../src/base/core/report.ts';
 import { TimeoutError } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 
 const error = new Error('disk 1 is full');
 
-describe('reporter', () => {
+describe('Reporter.failures', () => {
   it('passes the error and details to `onError` instead of the log', () => {
     const [onError, log] = [vi.fn(), vi.fn()];
-    reporter<[string]>({ onError, log }, 'a load failed')(error, 'key');
+    new Reporter<[string]>({ onError, log }).failures('a load failed')(error, 'key');
     expect([onError.mock.calls, log.mock.calls]).toEqual([[[error, 'key']], []]);
   });
 
   it('writes each failure to the log, with its fields', () => {
     const log = vi.fn();
-    const report = reporter({ log }, 'a load failed', (key: string) => ({ key }));
+    const report = new Reporter<[string]>({ log }).failures('a load failed', (key: string) => ({ key }));
     for (const key of ['a', 'b']) report(error, key);
     expect(log.mock.calls).toEqual(['a', 'b'].map((key) => ['error', 'a load failed', { key, error }]));
   });
 
   it('warns with the fields, the reason and the stack', () => {
     const warnings = catchWarnings();
-    reporter({}, 'a load failed', (key: string) => ({ key }))(error, 'a');
+    new Reporter<[string]>({}).failures('a load failed', (key: string) => ({ key }))(error, 'a');
     expect(warnings).toEqual([{ message: 'a load failed (key: a): disk 1 is full', detail: error.stack }]);
   });
 
   it('warns about each kind of error at most once a minute', () => {
     const [warnings, clock] = [catchWarnings(), new VirtualClock()];
-    const report = reporter({ clock }, 'it failed');
+    const report = new Reporter({ clock }).failures('it failed');
     const errors = [error, new Error('disk 2 is full'), new TimeoutError('a', 1), new TimeoutError('b', 1)];
     for (const ms of [59_999, 1, 0]) {
       for (const one of errors) report(one);
@@ -41,7 +41,7 @@ describe('reporter', () => {
   it('throttles warnings about final failures separately from warnings about retried failures', () => {
     const warnings = catchWarnings();
     const clock = new VirtualClock();
-    const report = reporter({ clock }, 'it failed', (isDead: boolean) => ({ isDead }));
+    const report = new Reporter<[boolean]>({ clock }).failures('it failed', (isDead: boolean) => ({ isDead }));
     for (let round = 0; round < 2; round++) {
       for (const isDead of [false, true, false, true, true]) report(error, isDead);
       clock.advance(10_000);
@@ -56,7 +56,7 @@ describe('reporter', () => {
 
   it('tracks 100 kinds of error, and evicts the oldest', () => {
     const warnings = catchWarnings();
-    const report = reporter({ clock: new VirtualClock() }, 'it failed');
+    const report = new Reporter({ clock: new VirtualClock() }).failures('it failed');
     for (const code of [...Array(101).keys(), 1, 0]) report({ code: String(code) });
     expect(warnings.slice(100).map(({ code }) => code)).toEqual(['100', '0']);
   });
@@ -66,7 +66,7 @@ describe('reporter', () => {
     onTestFinished(() => printed.mockRestore());
     vi.stubGlobal('process', undefined);
     try {
-      reporter({ clock: new VirtualClock() }, 'it failed')(error);
+      new Reporter({ clock: new VirtualClock() }).failures('it failed')(error);
     } finally {
       vi.unstubAllGlobals();
     }
@@ -74,36 +74,27 @@ describe('reporter', () => {
   });
 
   it.each(['info', { level: 'info' }])('refuses the `log` %j', (log) => {
-    expect(() => reporter({ log } as never, 'it failed')).toThrow(expect.objectContaining({ option: 'log' }));
+    expect(() => new Reporter({ log } as never).failures('it failed')).toThrow(
+      expect.objectContaining({ option: 'log' }),
+    );
   });
 
   it('refuses an `onError` that is not a function', () => {
-    expect(() => reporter({ onError: 'ignore' } as never, 'it failed')).toThrow('onError is "ignore"');
+    expect(() => new Reporter({ onError: 'ignore' } as never).failures('it failed')).toThrow('onError is "ignore"');
   });
 });
 
 it('`warn` writes to a log every time, but emits a process warning only once', () => {
   const [warnings, log] = [catchWarnings(), vi.fn()];
-  for (const options of [{ log }, { log }, {}, {}]) warn(options, 'odd', 'this is odd');
-  expect([log.mock.calls.length, warnings]).toEqual([2, [{ message: 'this is odd', code: 'odd' }]]);
+  for (const options of [{ log }, { log }, {}, {}]) new Reporter(options).warn('overflow', 'this is odd');
+  expect([log.mock.calls.length, warnings]).toEqual([2, [{ message: 'this is odd', code: 'overflow' }]]);
 });
 
-it('each function from `createWarnOnce` logs each kind of warning once', () => {
+it('`warnOnce` logs each kind of warning once for each reporter', () => {
   const log = vi.fn();
-  for (const own of [createWarnOnce({ log }), createWarnOnce({ log })])
-    for (const kind of 'aba') own(kind, 'odd', () => kind);
+  for (const own of [new Reporter({ log }), new Reporter({ log })])
+    for (const kind of 'aba') own.warnOnce('overflow', kind);
   expect(log.mock.calls.map(([, message]) => String(message)).join('')).toBe('abab');
-});
-
-it('`redirectWarnings` stops redirecting when its callback throws', () => {
-  const [warnings, owner] = [catchWarnings(), vi.fn()];
-  const call = () => {
-    warnOnce('inside', 'odd', () => 'inside');
-    throw error;
-  };
-  expect(() => redirectWarnings(owner, call)).toThrow(error);
-  warnOnce('outside', 'odd', () => 'outside');
-  expect([owner.mock.calls.length, warnings]).toEqual([1, [{ message: 'outside', code: 'odd' }]]);
 });
 
 describe('toLog', () => {
@@ -128,15 +119,4 @@ describe('toLog', () => {
     for (const level of ['trace', 'info', 'fatal'] as const) toLog(output)(level, 'it failed', { error });
     expect(output.error.mock.calls).toEqual([['it failed', { error }]]);
   });
-});
-
-it('nested `redirectWarnings` calls fall back to the outer owner', () => {
-  const [outer, inner] = [vi.fn(), vi.fn()];
-  const emit = (): void => warnOnce('kind', 'odd', () => 'text');
-  redirectWarnings(outer, () => {
-    redirectWarnings(inner, emit);
-    redirectWarnings(warnOnce, emit);
-    emit();
-  });
-  expect([outer.mock.calls.length, inner.mock.calls.length]).toEqual([2, 1]);
 });

@@ -3,10 +3,10 @@
  * advance the stored record with a compare-and-set, and the winner's write creates the run.
  */
 import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import type { Report } from '../../../base/core/report.ts';
-import { backOffMs, expectWork, holdProcess, WakeablePause } from '../../../base/waiting/index.ts';
+import { backOffMs, expectWork, holdProcess, WakeablePause, Lifetime } from '../../../base/waiting/index.ts';
 import { outsideTrace } from '../../../io/requests/traced.ts';
 import { BACK_OFF } from '../../engine-client/link.ts';
 import { DefinitionContest } from './contest.ts';
@@ -66,7 +66,7 @@ export class ScheduleLoop {
   readonly #running: Promise<void>;
   readonly #options: LoopOptions;
   readonly #wakeUp: WakeablePause;
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the schedule');
   #contest: DefinitionContest;
   #startedAt: number;
   #hasPolled = false;
@@ -95,7 +95,7 @@ export class ScheduleLoop {
   }
 
   get isClosed(): boolean {
-    return this.#closed.signal.aborted;
+    return this.#lifetime.isClosed;
   }
 
   get problems(): string[] {
@@ -111,16 +111,13 @@ export class ScheduleLoop {
   }
 
   close(): Promise<void> {
-    if (!this.#closed.signal.aborted) {
-      this.#closed.abort(new ClosedError('the schedule'));
-      this.#options.onEnd();
-    }
+    void this.#lifetime.close(() => this.#options.onEnd());
     return this.#running;
   }
 
   async #run(): Promise<void> {
     const { clock, random, report } = this.#options;
-    const { signal } = this.#closed;
+    const { signal } = this.#lifetime;
     for (let failures = 0; !signal.aborted;) {
       let waitMs: number;
       try {

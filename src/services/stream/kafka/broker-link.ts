@@ -82,7 +82,7 @@ export interface BrokerFactory {
 export class BrokerLink {
   readonly #clock: Clock;
   readonly #broker: Promise<GroupBroker>;
-  readonly #closed = new AbortController();
+  readonly #disconnected = new AbortController();
 
   /** @param address - by default, the next of the client's `brokers` */
   constructor(factory: BrokerFactory, clock: Clock, address?: Address) {
@@ -94,7 +94,7 @@ export class BrokerLink {
 
   /** Sends a request, connecting first if necessary. @throws the error of kafkajs; TimeoutError */
   call<Result>(timeoutMs: number, request: (broker: GroupBroker) => Promise<Result>): Promise<Result> {
-    const { signal } = this.#closed;
+    const { signal } = this.#disconnected;
     const send = async (): Promise<Result> => {
       const broker = await this.#broker;
       try {
@@ -113,7 +113,7 @@ export class BrokerLink {
   /** Fails the pending requests, and disconnects without waiting for their responses. */
   close(): void {
     const error = unavailableError('Kafka', 'the connection to the broker was closed');
-    this.#closed.abort(error);
+    this.#disconnected.abort(error);
     const end = async (connection: BrokerConnection): Promise<void> => {
       if (!connection.isConnected()) return;
       connection.rejectRequests(error);

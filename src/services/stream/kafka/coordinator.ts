@@ -1,6 +1,5 @@
 import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError } from '../../../base/core/errors.ts';
-import { linkAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.ts';
+import { linkAbort, sleepInBackground, unlessAborted, Lifetime } from '../../../base/waiting/index.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import { BrokerLink, type Address, type BrokerFactory, type GroupBroker } from './broker-link.ts';
 import { findKafkaError } from './errors.ts';
@@ -31,7 +30,7 @@ export class Coordinator {
   readonly #clock: Clock;
   readonly #groupId: string;
   readonly #links = new Map<Channel, BrokerLink>();
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the consumer');
   #address: Address | undefined;
   #isAddressTrusted = false;
   #lookup: Promise<void> | undefined;
@@ -50,7 +49,7 @@ export class Coordinator {
     request: (broker: GroupBroker) => Promise<Result>,
   ): Promise<Result> {
     if (!this.#isAddressTrusted && !this.#links.has(channel)) await this.#find();
-    this.#closed.signal.throwIfAborted();
+    this.#lifetime.requireOpen();
     const link = this.#links.get(channel) ?? new BrokerLink(this.#factory, this.#clock, this.#address);
     this.#links.set(channel, link);
     const ended = new AbortController();
@@ -70,7 +69,7 @@ export class Coordinator {
   }
 
   close(): void {
-    this.#closed.abort(new ClosedError('the consumer'));
+    void this.#lifetime.close();
     this.#disconnect();
   }
 
@@ -92,7 +91,7 @@ export class Coordinator {
   #find(): Promise<void> {
     const find = async (): Promise<void> => {
       const ended = new AbortController();
-      const unlink = linkAbort(ended, [this.#closed.signal]);
+      const unlink = linkAbort(ended, [this.#lifetime.signal]);
       try {
         const address = await Promise.any(LOOKUP_DELAYS_MS.map((delayMs) => this.#askBroker(delayMs, ended.signal)));
         if (address.host !== this.#address?.host || address.port !== this.#address.port) this.#disconnect();

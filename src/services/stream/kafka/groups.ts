@@ -1,6 +1,6 @@
-import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../base/core/errors.ts';
 import { systemRandomId } from '../../../base/core/system.ts';
-import { sleep, sleepInBackground, withAnySignal, type RetryOptions } from '../../../base/waiting/index.ts';
+import { sleep, sleepInBackground, withAnySignal, type RetryOptions, Lifetime } from '../../../base/waiting/index.ts';
 import { unavailableError, nullOnError } from '../../../io/client/errors.ts';
 import type { CallOptions } from '../../../io/requests/call-options.ts';
 import { MAX_STREAMS } from '../engine.ts';
@@ -34,7 +34,7 @@ export class KafkaGroups implements GroupEngine {
   readonly #localGroups = new Map<string, LocalGroup>();
   /** All memberships, including temporary ones that joined only to seek. */
   readonly #memberships = new Set<KafkaMembership>();
-  readonly #closed = new AbortController();
+  readonly #lifetime = new Lifetime('the engine');
 
   constructor(topics: Topics, retryOptions: RetryOptions) {
     this.#topics = topics;
@@ -134,7 +134,7 @@ export class KafkaGroups implements GroupEngine {
     const others = await this.#remoteMemberIds(stream, group, options);
     const failed = new AbortController();
     const move = (members: () => readonly KafkaMembership[]): Promise<void> =>
-      withAnySignal([options?.signal, this.#closed.signal, failed.signal], async (signal) => {
+      withAnySignal([options?.signal, this.#lifetime.signal, failed.signal], async (signal) => {
         while (!members().every(({ isSettled }) => isSettled)) await sleep(this.#retryOptions.clock, POLL_MS, signal);
         if (!(await seekIfAllOwned(members(), offsets, options?.id))) throw seekConflictError(stream, group);
       });
@@ -163,12 +163,12 @@ export class KafkaGroups implements GroupEngine {
   }
 
   async close(): Promise<void> {
-    this.#closed.abort(new ClosedError('the engine'));
+    void this.#lifetime.close();
     await Promise.all(Array.from(this.#memberships, (membership) => this.#leave(membership)));
   }
 
   #createMembership(stream: StreamInfo, group: string, member: GroupMember, isPaused: () => boolean): KafkaMembership {
-    this.#closed.signal.throwIfAborted();
+    this.#lifetime.requireOpen();
     const hasOthers = (signal: AbortSignal): Promise<boolean> =>
       this.#remoteMemberIds(stream, group, { signal }).then(
         ({ length }) => length > 0,
