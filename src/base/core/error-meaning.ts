@@ -4,7 +4,7 @@
  * `not-taken` means that no server accepted the call.
  */
 import { ERRORS, OTHER, type ErrorCode, type ErrorMeaning } from './error-table.ts';
-import { hasBrand, isQuorateError, type QuorateError } from './errors.ts';
+import { isErrorClass, isQuorateError, type QuorateError } from './errors.ts';
 import { CONNECTION_LOST, failedBeforeSending, refersToServer, type PlatformError } from './network-errors.ts';
 import { hasUnknownMark, isDefiniteRefusal } from './outcome.ts';
 import { causesOf, isResourceExhausted } from './reason.ts';
@@ -38,14 +38,14 @@ function classifyQuorateError(error: QuorateError & { readonly details?: unknown
   const row = Object.hasOwn(ERRORS, code) ? ERRORS[code as ErrorCode] : OTHER;
   // A `MalformedError` means that this process received bad data, so the server is at fault. The opposite case, in
   // which a server rejects our call as malformed, has the same code but is a `RequestError`.
-  if (hasBrand(error, 'MalformedError'))
+  if (isErrorClass(error, 'MalformedError'))
     return { ...row, outcome, kind: 'broken', duration: 'unsure', fault: 'server' };
   // The reply was dropped because the send queue was full, which is temporary.
   if (code === 'reply-dropped' && (Object(details) as { readonly reason?: unknown }).reason === 'queue-full')
     return { ...row, outcome, duration: 'temporary' };
   // These two classes mean that a limit in this process rejected the call, so do not blame the server. A server's
   // rejection has the same code, but is a `RequestError`.
-  const isLocalLimit = hasBrand(error, 'OverloadedError') || hasBrand(error, 'RefusedError');
+  const isLocalLimit = isErrorClass(error, 'OverloadedError') || isErrorClass(error, 'RefusedError');
   return { ...row, outcome, ...(isLocalLimit && { fault: 'caller' }) };
 }
 

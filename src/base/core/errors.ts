@@ -4,7 +4,6 @@ import { isError } from './reason.ts';
 
 /** Marks every error of this library. A registered symbol is shared by all loaded copies of the package. */
 const BRAND = Symbol.for('quorate.error');
-const CLASS_BRAND = /* @__PURE__ */ Symbol.for('quorate.error.class');
 
 /**
  * Whether a request that ended in an error took effect. `failed`: it had no effect and will have none. `unknown`: it
@@ -43,9 +42,7 @@ export class QuorateError extends Error {
 
   /** Makes `instanceof` accept errors from other copies of the package. @internal */
   static override [Symbol.hasInstance](value: unknown): boolean {
-    while ((value &&= Object.getPrototypeOf(value) as unknown))
-      if (errorClassOf(value) === errorClassOf(this.prototype)) return true;
-    return false;
+    return hasClass(value, errorClassOf(this.prototype));
   }
 
   /** A marker that each error class of this library redefines, to distinguish it from a user's subclass. @internal */
@@ -81,19 +78,17 @@ export function isQuorateError(error: unknown, code?: ErrorCode | (string & {}))
 }
 
 /**
- * The error classes that `meaningOf` must tell apart, because the same code is classified differently depending on the
- * class.
+ * Like `instanceof`, for code that must not import the class, such as a small bundle or a lower folder. The same code
+ * can mean different things in these classes.
  */
-type BrandedClass = 'RequestError' | 'MalformedError' | 'OverloadedError' | 'RefusedError';
+export const isErrorClass: (
+  error: unknown,
+  name: 'RequestError' | 'MalformedError' | 'OverloadedError' | 'RefusedError' | 'RetryLaterError',
+) => boolean = hasClass;
 
-/** Marks an error for {@link hasBrand}. Called by constructors, so that subclasses inherit the mark. */
-export function brand(error: QuorateError, name: BrandedClass): void {
-  Object.defineProperty(error, CLASS_BRAND, { value: name });
-}
-
-/** Like `instanceof`, but also works if several copies of the package are loaded. */
-export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
-  return Reflect.get(error, CLASS_BRAND) === name;
+function hasClass(value: unknown, errorClass: unknown): boolean {
+  while ((value &&= Object.getPrototypeOf(value) as unknown)) if (errorClassOf(value) === errorClass) return true;
+  return false;
 }
 
 /**
@@ -101,9 +96,6 @@ export function hasBrand(error: QuorateError, name: BrandedClass): boolean {
  * table.
  */
 export const CUSTOM_CODE = /* @__PURE__ */ Symbol.for('quorate.custom-code');
-
-/** Marks a `RetryLaterError`, in every copy of the package. */
-export const RETRY_LATER = /* @__PURE__ */ Symbol.for('quorate.retry-later');
 
 /** An option is invalid. Code `invalid-option`. The message names the option, the value and what is allowed. */
 export class InvalidOptionError extends QuorateError {
@@ -172,7 +164,6 @@ export class OverloadedError extends QuorateError {
 
   constructor(subject: string, limit: number | string, options: QuorateErrorOptions = {}) {
     super('overloaded', `${subject} reached its limit of ${limit}; try again later`, options);
-    brand(this, 'OverloadedError');
   }
 }
 
@@ -187,7 +178,6 @@ export class MalformedError extends QuorateError {
 
   constructor(message: string, options: QuorateErrorOptions = {}) {
     super('malformed', message, options);
-    brand(this, 'MalformedError');
   }
 }
 

@@ -3,7 +3,7 @@
  * cannot know that, so each call with several attempts or steps corrects it here. This file does not import the error
  * table, which would add 6 kB to the bundle of each policy.
  */
-import { hasBrand, isQuorateError, RETRY_LATER, type Outcome, type QuorateError } from './errors.ts';
+import { isErrorClass, isQuorateError, type Outcome, type QuorateError } from './errors.ts';
 import { failedBeforeSending } from './network-errors.ts';
 import { causesOf, isError } from './reason.ts';
 
@@ -181,7 +181,7 @@ export function isCommandRefusal(error: QuorateError): boolean {
  */
 export function isUsersOwn(error: unknown): boolean {
   if (!isQuorateError(error) || isCallResult(error)) return false;
-  return hasBrand(error, 'RequestError') || error.code === 'final' || RETRY_LATER in error;
+  return isErrorClass(error, 'RequestError') || error.code === 'final' || isErrorClass(error, 'RetryLaterError');
 }
 
 /** Corrects the outcome of an error from a user's function that may have several steps. */

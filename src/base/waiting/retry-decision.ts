@@ -7,7 +7,7 @@ import {
   isQuorateError,
   QuorateError,
   type QuorateErrorOptions,
-  RETRY_LATER,
+  isErrorClass,
 } from '../core/errors.ts';
 import { checkNumber } from '../core/options.ts';
 import { causesOf, retryAfterOf } from '../core/reason.ts';
@@ -66,7 +66,6 @@ export class RetryLaterError extends QuorateError {
     this.retryAfterMs = checkNumber('delayMs', delayMs, { min: 0, max: MAX_DELAY_MS, integer: false });
     if (delayMs >= LIKELY_TIMESTAMP_MS)
       throw new InvalidOptionError('delayMs', delayMs, 'a duration; subtract the current time from a Unix time');
-    Object.defineProperty(this, RETRY_LATER, { value: true });
   }
 }
 
@@ -132,7 +131,7 @@ function retryHintsOf(thrown: unknown): RetryHints {
     return {
       isFinal: causes.some((cause) => isQuorateError(cause, 'final')),
       retryAfterMs: retryAfterOf(thrown),
-      requestedDelayMs: retryAfterOf(causes.find((cause) => RETRY_LATER in cause)),
+      requestedDelayMs: retryAfterOf(causes.find((cause) => isErrorClass(cause, 'RetryLaterError'))),
       wasInterruptedByShutdown: isProcessStopping() && causes.some((cause) => isQuorateError(cause, 'closed')),
     };
   } catch {

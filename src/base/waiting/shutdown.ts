@@ -8,7 +8,7 @@ import type { Cancel } from '../core/clock.ts';
 import { sharedSymbol } from '../core/copies.ts';
 import { isQuorateError, TimeoutError } from '../core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../core/options.ts';
-import { type Report, type ReportOptions, Reporter, type Warner } from '../core/report.ts';
+import { type ReportOptions, Reporter, type Warner, processWarner } from '../core/report.ts';
 import { systemClock } from '../core/system.ts';
 import { waitAtMost } from './timeout.ts';
 import { onDeadline } from './timers.ts';
@@ -36,8 +36,7 @@ interface StopHook {
   readonly stop: () => unknown;
   readonly timeoutMs: number;
   readonly exitAfterMs: number | undefined;
-  readonly warner: Warner;
-  readonly report: Report;
+  readonly reporter: Reporter;
   /** Whether the program has not asked for this hook; see {@link stopBeforeDefaultExit}. */
   readonly isImplicit?: boolean;
 }
@@ -82,13 +81,11 @@ let recentSignal: NodeJS.Signals | undefined;
 export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions = {}): Cancel {
   checkOptionKeys('stopOnSignals', options, 'timeoutMs exitAfterMs onError log');
   const { exitAfterMs } = options;
-  const reporter = new Reporter(options);
   return register({
     stop,
     timeoutMs: checkNumber('timeoutMs', options.timeoutMs ?? 10_000, DURATION_RANGE),
     exitAfterMs: exitAfterMs === undefined ? undefined : checkNumber('exitAfterMs', exitAfterMs, DURATION_RANGE),
-    warner: reporter,
-    report: reporter.failures(NOT_STOPPED),
+    reporter: new Reporter(options),
   });
 }
 
@@ -99,9 +96,7 @@ export function stopOnSignals(stop: () => unknown, options: StopOnSignalsOptions
  */
 export function stopBeforeDefaultExit(stop: () => unknown, options: ReportOptions & { timeoutMs: number }): Cancel {
   const { timeoutMs } = options;
-  const warner = new Reporter(options);
-  const report = warner.failures(NOT_STOPPED);
-  return register({ stop, timeoutMs, warner, report, exitAfterMs: undefined, isImplicit: true });
+  return register({ stop, timeoutMs, reporter: new Reporter(options), exitAfterMs: undefined, isImplicit: true });
 }
 
 function register(hook: StopHook): Cancel {
@@ -142,13 +137,13 @@ function onSignal(signal: NodeJS.Signals): void {
     mayBeRaisedAgain = persistent.length - countPassiveHandlers() > 1;
     process.on('uncaughtException', ignoreClosed);
     const graceMs = exitDelayMs();
-    const logging = hooks.find(({ log }) => log !== undefined) ?? {};
+    const warner = hooks.find(({ reporter }) => reporter.options.log !== undefined)?.reporter ?? processWarner;
     const scope = new AsyncLocalStorage<true>();
     setStopping(() => scope.getStore() === true);
     stopped = scope.run(true, runHooks);
     void resumeUntilStopped();
     if (!isOnlyHandler && graceMs !== Infinity)
-      void stopped.then(() => systemClock.after(graceMs, () => exitAfterGracePeriod(signal, logging)));
+      void stopped.then(() => systemClock.after(graceMs, () => exitAfterGracePeriod(signal, warner)));
   } else if (isOnlyHandler) {
     if (!mayBeRaisedAgain && signal !== recentSignal) exit(signal);
     mayBeRaisedAgain = false;
@@ -174,7 +169,7 @@ function exitDelayMs(): number {
  * Ends the process if the program's own signal handler has not done so in time. Otherwise it would keep accepting
  * requests after its components have closed.
  */
-function exitAfterGracePeriod(signal: NodeJS.Signals, { warner }: StopHook): void {
+function exitAfterGracePeriod(signal: NodeJS.Signals, warner: Warner): void {
   const problem = `the program's handler of ${signal} did not end the process in time, so it ends now`;
   warner.warn('timeout', `${problem}; end it in that handler, or set exitAfterMs of stopOnSignals`);
   setImmediate(exit, signal);
@@ -183,20 +178,20 @@ function exitAfterGracePeriod(signal: NodeJS.Signals, { warner }: StopHook): voi
 async function runHooks(): Promise<void> {
   const stopping: Promise<true>[] = [];
   for (let hook = hooks.pop(); hook !== undefined; hook = hooks.pop()) {
-    const { timeoutMs, report } = hook;
+    const { timeoutMs, reporter } = hook;
     const running = runHook(hook);
     if (hook.isImplicit !== true) stopping.push(running);
     const hasStopped = await waitAtMost({ clock: systemClock, timeoutMs }, running);
-    if (hasStopped === undefined) report(new TimeoutError('its stop function', timeoutMs));
+    if (hasStopped === undefined) reporter.failures(NOT_STOPPED)(new TimeoutError('its stop function', timeoutMs));
   }
   await Promise.all(stopping);
 }
 
-async function runHook({ stop, report }: StopHook): Promise<true> {
+async function runHook({ stop, reporter }: StopHook): Promise<true> {
   try {
     await stop();
   } catch (error) {
-    report(error);
+    reporter.failures(NOT_STOPPED)(error);
   }
   return true;
 }

@@ -1,5 +1,5 @@
 import { ERRORS } from '../../base/core/error-table.ts';
-import { brand, CUSTOM_CODE, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.ts';
+import { CUSTOM_CODE, QuorateError, type QuorateErrorOptions } from '../../base/core/errors.ts';
 import { afterEffects, markCallResult } from '../../base/core/outcome.ts';
 import type { ErrorEnvelope } from './request-envelope.ts';
 
@@ -38,7 +38,6 @@ export class RequestError extends QuorateError {
     const isUncertain = options.outcome === undefined && UNCERTAIN_CODES.test(code);
     super(code, message, isUncertain ? { ...options, outcome: 'unknown' } : options);
     if (!Object.hasOwn(ERRORS, code)) Object.defineProperty(this, CUSTOM_CODE, { value: true });
-    brand(this, 'RequestError');
     this.details = options.details;
     this.retryAfterMs = options.retryAfterMs;
   }

@@ -1,4 +1,4 @@
-import { brand, QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../base/core/errors.ts';
 import { checkOptionKeys } from '../../base/core/options.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 
@@ -103,7 +103,6 @@ export class RefusedError extends QuorateError {
   constructor(code: RefusalCode, message: string, retryAfterMs?: number) {
     const when = Number.isFinite(retryAfterMs) ? `; try again after ${Math.ceil(retryAfterMs!)} ms` : '';
     super(code, message + when);
-    brand(this, 'RefusedError');
     this.retryAfterMs = retryAfterMs;
   }
 }

@@ -2,7 +2,7 @@
  * Classifies errors for the resilience policies: whether the caller or the server is at fault, and whether a retry
  * could help.
  */
-import { CUSTOM_CODE, hasBrand, isQuorateError, type QuorateError } from '../../base/core/errors.ts';
+import { CUSTOM_CODE, isErrorClass, isQuorateError, type QuorateError } from '../../base/core/errors.ts';
 import { isInterruption } from '../../base/core/network-errors.ts';
 import { isDefiniteRefusal } from '../../base/core/outcome.ts';
 import { causesOf, isResourceExhausted } from '../../base/core/reason.ts';
@@ -52,7 +52,7 @@ export function quorateCauseOf(error: unknown): QuorateError | undefined {
  * received.
  */
 function isWrongCall(quorateError: QuorateError): boolean {
-  return WRONG_CALL_CODES.test(quorateError.code) && !hasBrand(quorateError, 'MalformedError');
+  return WRONG_CALL_CODES.test(quorateError.code) && !isErrorClass(quorateError, 'MalformedError');
 }
 
 /**
@@ -81,9 +81,9 @@ export function isSameEverywhere(error: unknown): boolean {
   return (isDefiniteRefusal(quorateError) && isWrongCall(quorateError!)) || isBadArgument(error);
 }
 
-/** Whether a policy or a queue of this process refused the call. A server's refusal has the same code, but no brand. */
+/** Whether a policy or a queue of this process refused the call. A server's refusal has the same code, but is a `RequestError`. */
 export function isOwnLimit(quorateError: QuorateError): boolean {
-  return hasBrand(quorateError, 'OverloadedError') || hasBrand(quorateError, 'RefusedError');
+  return isErrorClass(quorateError, 'OverloadedError') || isErrorClass(quorateError, 'RefusedError');
 }
 
 /** Whether the error says nothing about the server: the call is wrong, or this process is at one of its limits. */

@@ -5,7 +5,7 @@
 import { sharedSymbol } from '../../base/core/copies.ts';
 import { meaningOf } from '../../base/core/error-meaning.ts';
 import { ERRORS } from '../../base/core/error-table.ts';
-import { hasBrand, isQuorateError, type Outcome, type QuorateError } from '../../base/core/errors.ts';
+import { isErrorClass, isQuorateError, type Outcome, type QuorateError } from '../../base/core/errors.ts';
 import {
   afterUserCode,
   isCallResult,
@@ -75,7 +75,7 @@ function isOutage(error: unknown): boolean {
 
 /** Whether a dependency's error shows an outage, or a mistake in the handler. */
 export function needsRepair(error: unknown): boolean {
-  if (isQuorateError(error) && hasBrand(error, 'RequestError') && isRemoteFailure(error)) return true;
+  if (isQuorateError(error) && isErrorClass(error, 'RequestError') && isRemoteFailure(error)) return true;
   return isOutage(error) || meaningOf(error).kind === 'wrong-call';
 }
 
@@ -90,7 +90,7 @@ function errorOfHandler(error: QuorateError): QuorateError {
     const options = { outcome: 'unknown', cause: error, details: { code }, retryAfterMs: retryAfterOf(error) } as const;
     return new RequestError('dependency-failed', nestedFailure(code), options);
   }
-  return hasBrand(error, 'RequestError') ? afterUserCode(error) : withUnknownOutcome(error);
+  return isErrorClass(error, 'RequestError') ? afterUserCode(error) : withUnknownOutcome(error);
 }
 
 const REMEDY = 'the option onError of rpcServer gets the reason';
@@ -125,7 +125,7 @@ export function errorForCaller(error: unknown, hasBegun: boolean): QuorateError 
   const options = { outcome, cause: error, details, retryAfterMs: retryAfterOf(converted) };
   return markRefusal(
     new RequestError(code, nestedFailure(originalCode), options),
-    hasBrand(converted, 'RequestError') && refusalField(converted).refused,
+    isErrorClass(converted, 'RequestError') && refusalField(converted).refused,
   );
 }
 

@@ -1,6 +1,6 @@
 /** Paces the retries of RPC calls that could not be sent because the transport's local send queue was full. */
 import type { Clock } from '../../base/core/clock.ts';
-import { hasBrand, isQuorateError } from '../../base/core/errors.ts';
+import { isErrorClass, isQuorateError } from '../../base/core/errors.ts';
 import type { NodeId } from '../../base/core/node-id.ts';
 import { KeyedMutex, sleep, waitAtMost } from '../../base/waiting/index.ts';
 import type { Attempt } from './attempts.ts';
@@ -15,7 +15,11 @@ const MAX_WAIT_MS = 1000;
  * excluded: a rejection by the server (`RequestError`), and too many pending requests (`OverloadedError`).
  */
 export function isQueueFull(error: unknown): boolean {
-  return isQuorateError(error, 'overloaded') && !hasBrand(error, 'RequestError') && !hasBrand(error, 'OverloadedError');
+  return (
+    isQuorateError(error, 'overloaded') &&
+    !isErrorClass(error, 'RequestError') &&
+    !isErrorClass(error, 'OverloadedError')
+  );
 }
 
 /**

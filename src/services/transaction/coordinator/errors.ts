@@ -5,7 +5,7 @@
 import { withCallerStack } from '../../../base/core/caller-stack.ts';
 import type { Clock } from '../../../base/core/clock.ts';
 import { meaningOf } from '../../../base/core/error-meaning.ts';
-import { hasBrand, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
+import { isErrorClass, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
 import { isDefiniteRefusal } from '../../../base/core/outcome.ts';
 import { causesOf, isError, reasonOf } from '../../../base/core/reason.ts';
 import { failedStatusOf, retryAfterHeaderOf, throwIfRedirected } from '../../../base/core/response.ts';
@@ -74,7 +74,7 @@ export function isNonRetryable(error: unknown): boolean {
   const { kind, duration } = meaningOf(quorateError);
   if (duration !== 'unsure') return duration === 'final';
   return (
-    hasBrand(quorateError, 'RequestError') &&
+    isErrorClass(quorateError, 'RequestError') &&
     isDefiniteRefusal(quorateError) &&
     (kind === 'other' || kind === 'outdated')
   );
