@@ -10,7 +10,7 @@ export { createStore } from '../services/coordination/create-store.ts';
 export type { LockOptions } from '../services/coordination/waits.ts';
 export { Election } from '../services/coordination/recipes/election.ts';
 export type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../services/coordination/engine.ts';
-export { StoredEntry, type Entry } from '../services/coordination/entry.ts';
+export { type Entry } from '../services/coordination/entry.ts';
 export { unavailableError } from '../io/client/errors.ts';
 export { conflictError, notHeldError, SessionLostError } from '../services/coordination/errors.ts';
 export { Fence, type Fenced, type FenceState } from '../services/coordination/recipes/fence.ts';

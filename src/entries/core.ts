@@ -4,12 +4,11 @@
  *
  * @module core
  */
-export { formatAddress, parseAddress, type HostPort } from '../base/core/address.ts';
+export { parseAddress, type HostPort } from '../base/core/address.ts';
 export { BaseMachine } from '../base/core/base-machine.ts';
 export { allocateBytes, copyBytes } from '../base/core/bytes.ts';
 export type { Cancel, Clock } from '../base/core/clock.ts';
 export type { Codec } from '../base/core/codec.ts';
-export type { Cursor } from '../base/core/counts.ts';
 export {
   ClosedError,
   InvalidOptionError,

@@ -18,5 +18,4 @@ export { Maglev, type MaglevOptions, type MaglevPermutation } from '../base/hash
 export { MultiProbe, type MultiProbeOptions } from '../base/hashing/multi-probe.ts';
 export { RendezvousHash, type RendezvousHashOptions } from '../base/hashing/rendezvous.ts';
 export { HashRing, Ring, type HashRingOptions } from '../base/hashing/ring.ts';
-export type { PointList, Points } from '../base/hashing/points.ts';
 export { spreadOverZones, type ZoneOf } from '../base/hashing/zones.ts';

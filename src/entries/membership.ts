@@ -5,16 +5,9 @@
  * @module membership
  */
 export type { Broadcast, QueryHandler, QueryOptions, QueryResult } from '../replication/membership/broadcasts.ts';
-export type {
-  MemberChange,
-  MembershipCommand,
-  MembershipOutput,
-  PingAnswered,
-} from '../replication/membership/commands.ts';
+export type { MembershipCommand, MembershipOutput, PingAnswered } from '../replication/membership/commands.ts';
 export { Distances } from '../replication/membership/coordinates/distances.ts';
-export type { GossipItem } from '../replication/membership/gossip-queue.ts';
 export { memberEndpoints, memberHealth, type MemberEndpointsOptions } from '../replication/membership/endpoints.ts';
-export type { ForgottenEvents, SeenEvent } from '../replication/membership/group-events.ts';
 export { create, MembershipMachine } from '../replication/membership/machine.ts';
 export { MAX_METADATA_BYTES, MAX_METADATA_ENTRIES } from '../replication/membership/member.ts';
 export type { Member, MemberMetadata, MemberState } from '../replication/membership/member.ts';
@@ -27,22 +20,8 @@ export type {
   MembershipStatus,
 } from '../replication/membership/membership.ts';
 export { packMessage, parseMessage } from '../replication/membership/messages.ts';
-export type {
-  Ack,
-  Answer,
-  Gossip,
-  GroupEvent,
-  MembershipMessage,
-  MemberUpdate,
-  Nack,
-  Piggyback,
-  Ping,
-  PingRequest,
-  Sync,
-} from '../replication/membership/messages.ts';
+export type { MembershipMessage } from '../replication/membership/messages.ts';
 export { presets } from '../replication/membership/options.ts';
 export type { MembershipMachineOptions, MembershipProtocolOptions } from '../replication/membership/options.ts';
-export type { Probe, ProbingState, RelayedPing } from '../replication/membership/probing.ts';
 export { initialState } from '../replication/membership/state.ts';
 export type { MembershipCounters, MembershipState, Standing } from '../replication/membership/state.ts';
-export type { Suspicion, SuspicionTimes } from '../replication/membership/suspicion.ts';

@@ -4,7 +4,7 @@
  * @module metrics
  */
 export type { Log, Logger, LogLevel } from '../base/core/log.ts';
-export { consoleLog, countLines, logEvents, logMetrics, pinoLog, winstonLog } from '../tools/metrics/logs.ts';
+export { consoleLog, countLines, logEvents, logMetrics } from '../tools/metrics/logs.ts';
 export type { CountedLog } from '../tools/metrics/logs.ts';
 export { appMetrics } from '../tools/metrics/collectors/app.ts';
 export { balancerMetrics, type BalancerReading } from '../tools/metrics/collectors/balancer.ts';

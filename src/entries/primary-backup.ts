@@ -15,11 +15,7 @@ export type { AsyncPrimaryBackupEvents, AsyncPrimaryBackupNodeOptions } from '..
 export { create, PrimaryBackupMachine } from '../services/primary-backup/machine.ts';
 export { parseMessage } from '../services/primary-backup/messages.ts';
 export type {
-  FailoverCommand,
-  FailoverMessage,
-  FailoverOutput,
   LostRange,
-  Obstacle,
   PrimaryBackupCommand,
   PrimaryBackupMessage,
   PrimaryBackupOutput,
@@ -31,11 +27,4 @@ export type { PrimaryBackupEvents, PrimaryBackupStatus, PromoteOptions } from '.
 export type { PrimaryBackupOptions } from '../services/primary-backup/options.ts';
 export type { EpochRecord } from '../services/primary-backup/record.ts';
 export { initialState } from '../services/primary-backup/state.ts';
-export type {
-  Lag,
-  Office,
-  PrimaryBackupRole,
-  PrimaryBackupState,
-  Promotion,
-  StoreView,
-} from '../services/primary-backup/state.ts';
+export type { PrimaryBackupRole, PrimaryBackupState } from '../services/primary-backup/state.ts';

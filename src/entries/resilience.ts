@@ -71,5 +71,4 @@ export { RetryBudget, type RetryBudgetOptions } from '../traffic/resilience/retr
 export { AdaptiveThrottle } from '../traffic/resilience/throttle.ts';
 export type { AdaptiveThrottleOptions, AdaptiveThrottleStatus } from '../traffic/resilience/throttle.ts';
 export { isOutOfTime, isOwnFault, isSameEverywhere, type Verdict } from '../traffic/resilience/verdict.ts';
-export { WaitingQueue } from '../traffic/resilience/waiting-queue.ts';
 export { PolicyOrderError, wrap, type WrappedPolicy } from '../traffic/resilience/wrap.ts';

@@ -9,7 +9,7 @@ export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../base
 export { DURATIONS_MS } from '../base/core/durations.ts';
 export { RequestError } from '../io/requests/request.ts';
 export type { AnyBalancer } from '../traffic/rpc/attempts.ts';
-export type { ArrivedCall, CallContext, ServedStreams } from '../traffic/rpc/call-context.ts';
+export type { ArrivedCall, CallContext } from '../traffic/rpc/call-context.ts';
 export { rpcClient, type RpcClient, type RpcClientOptions, type RpcClientStatus } from '../traffic/rpc/client.ts';
 export { jsonCodec, type CallCodec, type MethodCodecs } from '../traffic/rpc/codecs.ts';
 export { defineService, method, type } from '../traffic/rpc/contract.ts';

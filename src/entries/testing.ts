@@ -38,7 +38,6 @@ export type { ReplayOptions, ReplayPace, ReplayResult } from '../tools/testing/r
 export { raftReplayRules, zabReplayRules } from '../tools/testing/recorder/raft-rules.ts';
 export type { Normalise, ReplayRules } from '../tools/testing/recorder/rules.ts';
 export { SimulatedDisk, type SimulatedCheckpoint } from '../tools/testing/simulation/disk.ts';
-export { EventQueue } from '../base/collections/event-queue.ts';
 export { defaultWeights, nemesis } from '../tools/testing/simulation/faults.ts';
 export type {
   Fault,

@@ -11,17 +11,7 @@ export { replay, replaySnapshot } from '../replication/consensus/leader-log/stat
 export { NotLeaderError } from '../replication/log/log-errors.ts';
 export { create, ZabMachine, type ZabOutput } from '../replication/zab/machine.ts';
 export { parseMessage } from '../replication/zab/messages.ts';
-export type {
-  AckEpoch,
-  ElectionMessage,
-  FollowerInfo,
-  LeaderInfo,
-  Notification,
-  ObserverInfo,
-  Vote,
-  ZabMessage,
-  Zxid,
-} from '../replication/zab/messages.ts';
+export type { Vote, ZabMessage, Zxid } from '../replication/zab/messages.ts';
 export { ZabNode, type ZabNodeEvents, type ZabNodeOptions, type ZabNodeStatus } from '../replication/zab/node.ts';
 export type { ZabOptions } from '../replication/zab/options.ts';
 export { initialState, type Election, type ZabRole, type ZabState } from '../replication/zab/state.ts';

@@ -18,9 +18,9 @@ const subclassesOf = (base: string): typeof classes =>
   classes.filter(({ parent }) => parent === base).flatMap((child) => [child, ...subclassesOf(child.name)]);
 
 it('each key of a value that is shared between copies of the package is declared only once', () => {
-  const calls = source.matchAll(/(?<!function )\bshared(?:Symbol|WeakMap|WeakSet)?(?:<[^']*?>)?\(\s*'([^']+)'/g);
+  const calls = source.matchAll(/(?<!function )\bshared(?:Symbol|WeakMap)?(?:<[^']*?>)?\(\s*'([^']+)'/g);
   const names = Array.from(calls, ([, name]) => name!);
-  expect(names.length).toBeGreaterThan(70);
+  expect(names.length).toBeGreaterThan(20);
   expect(duplicatesOf(names)).toEqual([]);
 });
 

@@ -29,7 +29,7 @@ export function parseAddress(option: string, address: unknown): HostPort {
   return { host: (match[1] ?? match[2])!, port };
 }
 
-/** Formats an address as `host:port`, with an IPv6 host in brackets. @group Inner */
+/** Formats an address as `host:port`, with an IPv6 host in brackets. */
 export function formatAddress(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

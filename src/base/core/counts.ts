@@ -4,7 +4,7 @@
  */
 export const MAX_COUNT_BYTES = 8;
 
-/** A read position in a byte array. @group Inner */
+/** A read position in a byte array. */
 export interface Cursor {
   at: number;
 }

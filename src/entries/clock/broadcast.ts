@@ -11,21 +11,7 @@ export type {
 } from '../../replication/broadcast/causal-broadcast.ts';
 export { CausalBroadcastMachine, create, type BroadcastOptions } from '../../replication/broadcast/machine.ts';
 export { parseMessage } from '../../replication/broadcast/messages.ts';
-export type {
-  BroadcastMessage,
-  BroadcastMissing,
-  BroadcastSeen,
-  BroadcastValue,
-} from '../../replication/broadcast/messages.ts';
+export type { BroadcastMessage } from '../../replication/broadcast/messages.ts';
 export { initialState } from '../../replication/broadcast/state.ts';
-export type {
-  BroadcastCommand,
-  BroadcastOutput,
-  BroadcastPeer,
-  BroadcastState,
-  Delivered,
-  Gap,
-  Lost,
-  Resumed,
-} from '../../replication/broadcast/state.ts';
+export type { BroadcastCommand, BroadcastOutput, BroadcastState } from '../../replication/broadcast/state.ts';
 export type { Transport } from '../../base/core/transport.ts';

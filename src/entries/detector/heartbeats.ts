@@ -27,19 +27,8 @@ export {
   MAX_METADATA_ENTRIES,
   parseMessage,
 } from '../../traffic/detector/heartbeats/messages.ts';
-export type {
-  Heartbeat,
-  HeartbeatMessage,
-  HeartbeatMetadata,
-  Stopping,
-} from '../../traffic/detector/heartbeats/messages.ts';
+export type { Heartbeat, HeartbeatMessage, HeartbeatMetadata } from '../../traffic/detector/heartbeats/messages.ts';
 export type { HeartbeatLinkStatus, HeartbeatOptions } from '../../traffic/detector/heartbeats/options.ts';
 export { initialState } from '../../traffic/detector/heartbeats/state.ts';
-export type {
-  HeartbeatCounters,
-  HeartbeatState,
-  PeerCondition,
-  PeerState,
-  RetiredRun,
-} from '../../traffic/detector/heartbeats/state.ts';
+export type { HeartbeatCounters, HeartbeatState, PeerCondition } from '../../traffic/detector/heartbeats/state.ts';
 export type { HeartbeatPeer } from '../../traffic/detector/heartbeats/peer.ts';

@@ -4,29 +4,17 @@
  *
  * @module raft/core
  */
-export type { AskedRead, PendingRead, ReadingState, SentRound } from '../../replication/consensus/reading.ts';
-export type { Identities } from '../../replication/consensus/admission.ts';
-export type { LogMachineState } from '../../replication/consensus/state.ts';
 export { parseMessage } from '../../replication/raft/parse.ts';
-export type {
-  LeaderLogCommand,
-  LeaderLogOutput,
-  ProposalOrder,
-  Refusal,
-} from '../../replication/consensus/leader-log/commands.ts';
+export type { LeaderLogCommand, LeaderLogOutput, Refusal } from '../../replication/consensus/leader-log/commands.ts';
 export { configurationOf } from '../../replication/consensus/leader-log/configuration.ts';
 export type {
   CommandEntry,
   Configuration,
   ConfigurationEntry,
   Entry,
-  HardState,
-  Identity,
   LeaderLogRecord,
-  Introduced,
   NoopEntry,
 } from '../../replication/consensus/leader-log/entry.ts';
-export type { LogState, TermStart } from '../../replication/consensus/leader-log/log.ts';
 export {
   create,
   RaftMachine,
@@ -34,36 +22,10 @@ export {
   type RaftOutput,
   type RaftRecord,
 } from '../../replication/raft/machine.ts';
-export type {
-  AppendAccepted,
-  AppendEntries,
-  AppendEntriesReply,
-  AppendRejected,
-  InstallSnapshot,
-  InstallSnapshotReply,
-  Introduction,
-  IntroductionReply,
-  LeaderLogMessage,
-  ReadIndex,
-  ReadIndexReply,
-  Removed,
-  TimeoutNow,
-} from '../../replication/consensus/leader-log/messages.ts';
+export type { LeaderLogMessage, Removed } from '../../replication/consensus/leader-log/messages.ts';
 export type { RaftOptions } from '../../replication/raft/options.ts';
 export { replay, replaySnapshot } from '../../replication/consensus/leader-log/state.ts';
-export type {
-  CatchUp,
-  ConfigurationAt,
-  InstallState,
-  LeaderLogState,
-  PeerState,
-  PendingChange,
-  PendingTransfer,
-  SendingSnapshot,
-  SnapshotHeader,
-  Timers,
-  UnstoredEntries,
-} from '../../replication/consensus/leader-log/state.ts';
+export type { LeaderLogState, SnapshotHeader } from '../../replication/consensus/leader-log/state.ts';
 export type { LeaderLogOptions } from '../../replication/consensus/leader-log/options.ts';
 export type {
   PreVote,

@@ -1,5 +1,5 @@
 import { checkOptionKeys } from '../../base/core/options.ts';
-import type { WarningOwner } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 
 /** Options for cancelling a single call. */
 export interface CallOptions {
@@ -15,7 +15,7 @@ export function checkCallOptions(
   call: string,
   options: CallOptions | undefined,
   keys = 'signal',
-  warner?: WarningOwner,
+  warner?: Warner,
 ): void {
   if (options?.constructor === Object) checkOptionKeys(call, options, keys as never, warner);
 }

@@ -1,5 +1,5 @@
 import { checkNumber } from '../../base/core/options.ts';
-import type { WarningOwner } from '../../base/core/report.ts';
+import type { Warner } from '../../base/core/report.ts';
 import { checkSignal } from '../../base/waiting/index.ts';
 import { checkCallOptions, type CallOptions } from './call-options.ts';
 
@@ -18,10 +18,10 @@ export interface ReadyOptions extends CallOptions {
 /** Validates the options of `ready`, and applies the default. @throws InvalidOptionError; the signal's reason */
 export function checkReadyOptions(
   options: ReadyOptions,
-  owner: WarningOwner,
+  warner: Warner,
 ): { readonly timeoutMs: number; readonly signal: AbortSignal | undefined } {
   const { timeoutMs = READY_TIMEOUT_MS } = options;
   if (timeoutMs !== Infinity) checkNumber('timeoutMs', timeoutMs, { min: 0, integer: false });
-  checkCallOptions('ready', options, 'signal timeoutMs', owner);
+  checkCallOptions('ready', options, 'signal timeoutMs', warner);
   return { timeoutMs, signal: checkSignal(options.signal) };
 }

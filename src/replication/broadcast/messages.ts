@@ -2,7 +2,7 @@ import { isVersionVector, type VersionVector } from '../../base/clock/vector.ts'
 import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
 import { isCount } from '../../base/core/parsing.ts';
 
-/** A value that one member sent to all. Any member may forward it to a member that lacks it. @group Machine */
+/** A value that one member sent to all. Any member may forward it to a member that lacks it. */
 export interface BroadcastValue {
   readonly type: 'value';
   /** The member that first sent the value. */
@@ -14,7 +14,7 @@ export interface BroadcastValue {
   readonly value: unknown;
 }
 
-/** A member reports which values it has seen. @group Machine */
+/** A member reports which values it has seen. */
 export interface BroadcastSeen {
   readonly type: 'seen';
   /** For each sender, including the reporting member, the sequence number of the last value seen. */
@@ -31,7 +31,7 @@ export interface BroadcastSeen {
   readonly closing?: true;
 }
 
-/** A member asks for values that it lacks. @group Machine */
+/** A member asks for values that it lacks. */
 export interface BroadcastMissing {
   readonly type: 'missing';
   readonly sender: NodeId;

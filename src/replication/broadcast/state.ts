@@ -9,14 +9,14 @@ export type BroadcastCommand =
   /** These are the members from now on. */
   | { readonly type: 'members'; readonly members: readonly NodeId[] };
 
-/** A value from another member. All values that precede it were delivered. @group Machine */
+/** A value from another member. All values that precede it were delivered. */
 export interface Delivered {
   readonly type: 'delivered';
   readonly sender: NodeId;
   readonly value: unknown;
 }
 
-/** Values of a sender that will not be delivered here: no member that answers still has them. @group Machine */
+/** Values of a sender that will not be delivered here: no member that answers still has them. */
 export interface Lost {
   readonly type: 'lost';
   readonly sender: NodeId;
@@ -38,7 +38,7 @@ export interface Resumed {
 /** What a {@link CausalBroadcastMachine} tells its host. @group Machine */
 export type BroadcastOutput = Delivered | Lost | Resumed;
 
-/** Values that a member waits for. @group Machine */
+/** Values that a member waits for. */
 export interface Gap {
   /** The number of the last value before the gap. */
   after: number;
@@ -48,7 +48,7 @@ export interface Gap {
   next: number;
 }
 
-/** What a member knows about another member. @group Machine */
+/** What a member knows about another member. */
 export interface BroadcastPeer {
   /** Identifies the peer's current process: a number that rises with each restart; `null` before the first contact. */
   run: number | null;

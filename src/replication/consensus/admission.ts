@@ -27,7 +27,7 @@ export interface IntroductionReply {
   readonly known: string;
 }
 
-/** The identities of a member's own journal and of the other members' journals. @group Machine */
+/** The identities of a member's own journal and of the other members' journals. */
 export interface Identities {
   /**
    * The identity of this member's journal; `null` unless the journal began as that of an initial member. Persistent.

@@ -31,7 +31,7 @@ export interface ReadingState {
   defaultIncarnation?: number;
 }
 
-/** A read that waits to be confirmed. @group Machine */
+/** A read that waits to be confirmed. */
 export interface PendingRead {
   /** For a local read, its id. For a read of another node, the number of that node's latest request. */
   id: number;
@@ -45,13 +45,13 @@ export interface PendingRead {
   round: number;
 }
 
-/** A heartbeat round and when it was sent. @group Machine */
+/** A heartbeat round and when it was sent. */
 export interface SentRound {
   readonly round: number;
   readonly at: number;
 }
 
-/** A read on a node that is not the leader. @group Machine */
+/** A read on a node that is not the leader. */
 export interface AskedRead {
   readonly id: number;
   /** The leader at the time when the read arrived. */

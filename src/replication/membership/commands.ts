@@ -50,7 +50,7 @@ export interface PingAnswered {
   readonly coordinate: readonly number[] | null;
 }
 
-/** A change to another member; `member` is its new record. @group Machine */
+/** A change to another member; `member` is its new record. */
 export interface MemberChange {
   /**
    * - `joined`: it is new, or back after it had left;

@@ -1,4 +1,4 @@
-/** An item to gossip. @group Machine */
+/** An item to gossip. */
 export interface GossipItem<Value> {
   /** Of several items with the same key, only the last is gossiped. */
   readonly key: string;

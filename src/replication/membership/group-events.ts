@@ -8,7 +8,7 @@ import type { Group } from './group.ts';
 import { eventKey, type Answer, type GroupEvent } from './messages.ts';
 import type { MembershipState } from './state.ts';
 
-/** An event that was delivered. @group Machine */
+/** An event that was delivered. */
 export interface SeenEvent {
   readonly key: string;
   /** The id of the process that sent the event. A member gets a new `run` id each time it restarts. */
@@ -16,7 +16,7 @@ export interface SeenEvent {
   readonly time: number;
 }
 
-/** A summary of the events of one run that were delivered and then forgotten. @group Machine */
+/** A summary of the events of one run that were delivered and then forgotten. */
 export interface ForgottenEvents {
   readonly run: string;
   /** The logical time of the last such event. Events up to this time are not accepted again. */

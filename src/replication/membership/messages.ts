@@ -9,7 +9,7 @@ import { parseList } from '../../base/core/fields.ts';
 import { isDigest } from './digest.ts';
 import { isMetadata, MAX_INCARNATION, utf8Length, type Member, type MemberState } from './member.ts';
 
-/** An update about one member, spread by gossip. @group Machine */
+/** An update about one member, spread by gossip. */
 export interface MemberUpdate {
   readonly member: Member;
   /**
@@ -22,7 +22,7 @@ export interface MemberUpdate {
 /** What members send each other. @group Machine */
 export type MembershipMessage = Ping | Ack | Nack | PingRequest | Gossip | Sync | Answer;
 
-/** A broadcast or query that a program sends to all members. @group Machine */
+/** A broadcast or query that a program sends to all members. */
 export interface GroupEvent {
   readonly name: string;
   readonly body: Uint8Array;
@@ -36,13 +36,13 @@ export interface GroupEvent {
   readonly relays: number | null;
 }
 
-/** The gossip that a message may carry besides its own content. @group Machine */
+/** The gossip that a message may carry besides its own content. */
 export interface Piggyback {
   readonly updates: readonly MemberUpdate[];
   readonly events: readonly GroupEvent[];
 }
 
-/** Checks that a run of a member is alive. That run answers with an {@link Ack}. @group Machine */
+/** Checks that a run of a member is alive. That run answers with an {@link Ack}. */
 export interface Ping extends Piggyback {
   readonly type: 'ping';
   readonly sequence: number;
@@ -50,7 +50,7 @@ export interface Ping extends Piggyback {
   readonly run: string;
 }
 
-/** The answer to a ping: the pinged run of the member is alive. @group Machine */
+/** The answer to a ping: the pinged run of the member is alive. */
 export interface Ack extends Piggyback {
   readonly type: 'ack';
   readonly sequence: number;
@@ -58,13 +58,13 @@ export interface Ack extends Piggyback {
   readonly coordinate: readonly number[] | null;
 }
 
-/** Answers a ping request: the sender is alive, but the target did not answer in time. @group Machine */
+/** Answers a ping request: the sender is alive, but the target did not answer in time. */
 export interface Nack {
   readonly type: 'nack';
   readonly sequence: number;
 }
 
-/** Asks another member to ping the given run of a target. @group Machine */
+/** Asks another member to ping the given run of a target. */
 export interface PingRequest extends Piggyback {
   readonly type: 'pingRequest';
   readonly sequence: number;
@@ -72,12 +72,12 @@ export interface PingRequest extends Piggyback {
   readonly run: string;
 }
 
-/** A message that carries only gossip. @group Machine */
+/** A message that carries only gossip. */
 export interface Gossip extends Piggyback {
   readonly type: 'gossip';
 }
 
-/** The sender's list of members, or as much of the list as fits into a message. @group Machine */
+/** The sender's list of members, or as much of the list as fits into a message. */
 export interface Sync {
   readonly type: 'sync';
   /** Whether the receiver should answer with its own list of members. */
@@ -92,7 +92,7 @@ export interface Sync {
   readonly digest?: Uint8Array;
 }
 
-/** An answer to a query, which other members relay. `to` is the member that sent the query. @group Machine */
+/** An answer to a query, which other members relay. `to` is the member that sent the query. */
 export interface Answer {
   readonly type: 'answer';
   readonly to: NodeId;

@@ -9,7 +9,7 @@ import type { Group } from './group.ts';
 import type { Ack, PingRequest } from './messages.ts';
 import type { MembershipState } from './state.ts';
 
-/** The probe in progress: a ping that waits for its answer. @group Machine */
+/** The probe in progress: a ping that waits for its answer. */
 export interface Probe {
   readonly sequence: number;
   readonly target: NodeId;
@@ -22,7 +22,7 @@ export interface Probe {
   readonly nacks: number;
 }
 
-/** A ping that this member sent on behalf of another member. @group Machine */
+/** A ping that this member sent on behalf of another member. */
 export interface RelayedPing {
   readonly sequence: number;
   readonly target: NodeId;
@@ -33,7 +33,7 @@ export interface RelayedPing {
   readonly nackAt: number;
 }
 
-/** The state of a machine's probes. @group Machine */
+/** The state of a machine's probes. */
 export interface ProbingState {
   readonly sequence: number;
   /**

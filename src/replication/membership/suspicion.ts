@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/core/node-id.ts';
 
-/** The suspicion timeout: how long a suspected member has to show that it is alive. @group Machine */
+/** The suspicion timeout: how long a suspected member has to show that it is alive. */
 export interface SuspicionTimes {
   /** The timeout once enough other members confirm the suspicion. */
   readonly minMs: number;
@@ -10,7 +10,7 @@ export interface SuspicionTimes {
   readonly confirmations: number;
 }
 
-/** An active suspicion. @group Machine */
+/** An active suspicion. */
 export interface Suspicion extends SuspicionTimes {
   /** When the suspicion began, on the local clock. */
   readonly since: number;

@@ -40,7 +40,7 @@ export function parseBallotOrNone(value: unknown): Ballot | null | undefined {
   return value === null ? null : parseBallot(value);
 }
 
-/** Parses an untrusted value into a new ballot. Returns `undefined` if it is not a valid ballot. @group Inner */
+/** Parses an untrusted value into a new ballot. Returns `undefined` if it is not a valid ballot. */
 export function parseBallot(value: unknown): Ballot | undefined {
   const { round, proposer } = Object(value) as Record<string, unknown>;
   if (!Number.isSafeInteger(round) || (round as number) < 1 || !isNodeId(proposer)) return undefined;

@@ -12,7 +12,7 @@ import { parseLogMessage } from '../consensus/leader-log/parse.ts';
  */
 export type ZabMessage = ElectionMessage | LeaderLogMessage;
 
-/** The messages of election and discovery. @group Machine */
+/** The messages of election and discovery. */
 export type ElectionMessage = Notification | FollowerInfo | LeaderInfo | AckEpoch | ObserverInfo;
 
 /**
@@ -30,7 +30,7 @@ export interface Vote extends Zxid {
   readonly leader: NodeId;
 }
 
-/** A vote in fast leader election. @group Machine */
+/** A vote in fast leader election. */
 export interface Notification extends Vote {
   readonly type: 'notification';
   readonly round: number;
@@ -38,13 +38,13 @@ export interface Notification extends Vote {
   readonly state: 'looking' | 'following' | 'leading';
 }
 
-/** FOLLOWERINFO: tells the elected server the last epoch that the sender has promised. @group Machine */
+/** FOLLOWERINFO: tells the elected server the last epoch that the sender has promised. */
 export interface FollowerInfo {
   readonly type: 'followerInfo';
   readonly acceptedEpoch: number;
 }
 
-/** LEADERINFO: proposes a new epoch, and says where the sender's history ends. @group Machine */
+/** LEADERINFO: proposes a new epoch, and says where the sender's history ends. */
 export interface LeaderInfo extends Zxid {
   readonly type: 'leaderInfo';
   readonly newEpoch: number;

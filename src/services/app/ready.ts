@@ -2,6 +2,7 @@ import { isTemporary } from '../../base/core/error-meaning.ts';
 import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
 import { reasonOf } from '../../base/core/reason.ts';
+import { Reporter } from '../../base/core/report.ts';
 import { systemClock } from '../../base/core/system.ts';
 import { checkSignal, retryTemporary, withTimeout } from '../../base/waiting/index.ts';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.ts';
@@ -18,7 +19,7 @@ export async function waitForEngine(
     'ready',
     options,
     'timeoutMs signal',
-    settings,
+    new Reporter(settings),
   );
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
   const clock = settings.clock ?? systemClock;

@@ -13,7 +13,7 @@ import type { PrimaryBackupRole } from './state.ts';
 /** A message between a primary and its backups. `term` is the epoch. @group Machine */
 export type PrimaryBackupMessage = FailoverMessage | LeaderLogMessage;
 
-/** The messages of a failover. @group Machine */
+/** The messages of a failover. */
 export type FailoverMessage =
   /** Asks whether the receiver would follow the sender. Changes nothing at the receiver. */
   | { readonly type: 'poll'; readonly id: number; readonly lastLogTerm: number; readonly lastLogIndex: number }
@@ -59,7 +59,7 @@ export type FailoverCommand =
 /** An output of the machine: a decision, or a request to its host. @group Machine */
 export type PrimaryBackupOutput = FailoverOutput | LeaderLogOutput<PrimaryBackupRole>;
 
-/** The outputs for failover, as opposed to those for the log. @group Machine */
+/** The outputs for failover, as opposed to those for the log. */
 export type FailoverOutput =
   /** Read the record. The host must answer, even if the read fails. */
   | { readonly type: 'readRecord'; readonly id: number }

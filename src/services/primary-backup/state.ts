@@ -37,7 +37,7 @@ export interface PrimaryBackupState extends LeaderLogState {
   mustRewind: boolean;
 }
 
-/** A server's view of the store. The server makes one request to the store at a time. @group Machine */
+/** A server's view of the store. The server makes one request to the store at a time. */
 export interface StoreView {
   /** The record as it was last read or written; `null` if no record is known. */
   record: EpochRecord | null;
@@ -55,7 +55,7 @@ export interface StoreView {
   readAt: number;
 }
 
-/** One attempt to become the primary. @group Machine */
+/** One attempt to become the primary. */
 export interface Promotion {
   /** What started the attempt: a silent primary, a handover, a call of `promote`, or `promote` with `force`. */
   readonly cause: 'timeout' | 'handover' | 'call' | 'force';
@@ -76,7 +76,7 @@ export interface Promotion {
   isExtended?: boolean;
 }
 
-/** The state that only the primary has: its record and the lag of each backup. @group Machine */
+/** The state that only the primary has: its record and the lag of each backup. */
 export interface Office {
   /** The primary's record, as the store has confirmed it. */
   record: EpochRecord;
@@ -97,7 +97,7 @@ export interface Office {
   reviewAt: number;
 }
 
-/** The primary's record of how long a backup has been behind. @group Machine */
+/** The primary's record of how long a backup has been behind. */
 export interface Lag {
   /** The end of the primary's log at the time `since`. The backup has not yet confirmed this index. */
   index: number;

@@ -8,8 +8,6 @@ import type { Heartbeats } from '../../traffic/detector/heartbeats/heartbeats.ts
 import { collector, type Collector } from './metrics.ts';
 import { counter } from './metric.ts';
 
-export { pinoLog, winstonLog } from '../../base/core/log.ts';
-
 /**
  * A log that writes to `console`. All levels go to standard error, so that standard output stays free for the program,
  * for example for JSON.

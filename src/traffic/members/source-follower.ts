@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/core/clock.ts';
 import { ClosedError, QuorateError } from '../../base/core/errors.ts';
-import type { Report, ReportOptions } from '../../base/core/report.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../../base/core/report.ts';
 import { checkReadyOptions, type ReadyOptions } from '../../io/requests/ready-options.ts';
 import { followSource, noServersReason, sourceReporter, type ApplyList, type FollowRules } from './follow-source.ts';
 import { isProvisional, type MemberSource } from './member-source.ts';
@@ -31,6 +31,7 @@ export class SourceFollower {
   readonly #name: string;
   readonly #clock: Clock;
   readonly #options: ReportOptions;
+  readonly #warner: Warner;
   readonly #shutdown = new AbortController();
   readonly #waits: PeerWaits;
 
@@ -39,6 +40,7 @@ export class SourceFollower {
     this.#name = name;
     this.#clock = clock;
     this.#options = options;
+    this.#warner = new Reporter(options);
     this.#waits = new PeerWaits(clock, READY_POLL_MS);
   }
 
@@ -91,7 +93,7 @@ export class SourceFollower {
    * @throws QuorateError with code `not-ready`; ClosedError; the signal's reason
    */
   async ready(options: ReadyOptions = {}, { missing, prepare }: Partial<Readiness> = {}): Promise<void> {
-    const { timeoutMs, signal } = checkReadyOptions(options, this.#options);
+    const { timeoutMs, signal } = checkReadyOptions(options, this.#warner);
     const deadline = this.#clock.now() + timeoutMs;
     const problem = (): string | undefined => (this.isKnown ? missing?.() : this.#whyUnknown());
     const isOver = (): boolean => problem() === undefined || this.#clock.now() >= deadline;

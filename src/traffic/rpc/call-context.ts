@@ -42,7 +42,7 @@ export interface CallContext extends Call {
   readonly request?: unknown;
 }
 
-/** The server's end of a call's streams. Only needed with `RpcServer.answer`. @group Inner */
+/** The server's end of a call's streams. Only needed with `RpcServer.answer`. */
 export interface ServedStreams extends AsyncIterable<unknown> {
   /** How many items were sent. */
   readonly sent: number;

@@ -10,9 +10,9 @@ import {
   MultiProbe,
   NginxRing,
   type Nodes,
-  type PointList,
   Ring,
 } from 'quorate/hashing';
+import type { PointList } from '../../../src/base/hashing/points.ts';
 import { budget } from '../../support/budget.ts';
 import { names } from './moved-keys.ts';
 

@@ -143,7 +143,10 @@ describeReader("the lookup of a Kafka topic's cleanup policy, which an ACL may h
     };
     const admin = { async connect() {}, async disconnect() {}, describeConfigs };
     const time = new VirtualTime();
-    const topics = new Topics({ createAdmin: () => admin } as never, time.clock, undefined, { log() {} });
+    const topics = new Topics({ createAdmin: () => admin } as never, time.clock, undefined, {
+      warn() {},
+      warnOnce() {},
+    });
     return source.giveTo(async () => ((await time.settled(topics.isCompacted('orders'))) ? source.answer : 0));
   },
 });

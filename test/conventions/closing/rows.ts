@@ -9,8 +9,7 @@ export const rows: ClosingRows = { ...replication, ...services, ...traffic };
 /** The closable exports that need no row, by reason. `rules.test.ts` still overlaps the closings of most of them. */
 const EXEMPT = {
   'it is the class that a function with a row returns': 'BalancedFetch Coordinator MergeReplica',
-  'it is a building block of the nodes that have rows': `ChannelDriver Driver
-    WaitingQueue`,
+  'it is a building block of the nodes that have rows': `ChannelDriver Driver`,
   'it has no calls that wait, and only unsubscribes or closes files': `Distances HealthGate memorySegmentFiles
     openJournalBackup`,
   'it adds a TCP transport to a client that has a row': 'connect connectJobs connectStore connectStreams',

@@ -41,7 +41,7 @@ export default {
       const engine = { name: 'the engine', caps: { wakes: false, administers: true }, async close() {}, sweep };
       const info = { ...infoOf(), id: 'old', maxAgeMs: 1000 };
       const log = {
-        link: new StreamLink(engine, { clock }),
+        link: new StreamLink(engine as never, { clock }),
         readStoredInfo: async () => ({ ...info, id: 'new' }),
       };
       const sweeper = new Sweeper(log as never, info);

@@ -23,7 +23,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     StreamTransport.connected Streams.streams Task.gather Tasks.failed Tasks.get TransactionOperator.count
     TransactionOperator.get TransactionOperator.list TransactionTable.count TransactionTable.get TransactionTable.list
     TransactionTable.browse TransactionTable.endedAmong
-    TransactionTable.overdueNames TransactionTable.woken WaitingQueue.wait XaBranches.prepared XaBranches.settled
+    TransactionTable.overdueNames TransactionTable.woken XaBranches.prepared XaBranches.settled
     capacity checkSeed inspectFileJournal listAt load optimalStrategy readKeyFile
     drained sleepInBackground storeStatus`,
   'a tool for tests': `

@@ -165,7 +165,7 @@ const withoutServer = (connect: (address: string, more: object) => Promise<Store
 
 export default {
   'quorate/coordination': {
-    plain: `Fence HeldLocks SessionLostError StoredEntry conflictError notHeldError unavailableError`,
+    plain: `Fence HeldLocks SessionLostError conflictError notHeldError unavailableError`,
     rows: {
       createStore: {
         make: (more, { clock }) => c.createStore(new MemoryEngine(clock), more),

@@ -5,7 +5,7 @@ import type { Tables } from '../table.ts';
 export default {
   'quorate/core': {
     plain: `BaseMachine ClosedError Histogram InvalidOptionError MAX_NODE_ID_LENGTH MalformedError NOTHING
-      OverloadedError QuorateError TimeoutError allocateBytes checkNodeId copyBytes doubling formatAddress
+      OverloadedError QuorateError TimeoutError allocateBytes checkNodeId copyBytes doubling
       isNodeId isQuorateError isTemporary nextRandom parseAddress pause readText reasonOf seedRandom
       seededRandom systemClock systemSeed trySend httpStatusOf isFinal meaningOf wasNotSent`,
     rows: {

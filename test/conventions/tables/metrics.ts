@@ -19,8 +19,8 @@ const { api } = new FakeOpenTelemetry();
 export default {
   'quorate/metrics': {
     plain: `breakerMetrics cacheMetrics collector commitMetrics consoleLog countLines counter gauge histogram
-      limitMetrics logEvents logMetrics membershipMetrics pinoLog raftMetrics registerMetrics renderMetrics rpcMetrics
-      primaryBackupMetrics serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics winstonLog workerMetrics
+      limitMetrics logEvents logMetrics membershipMetrics raftMetrics registerMetrics renderMetrics rpcMetrics
+      primaryBackupMetrics serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics workerMetrics
       capacityMetrics consumerMetrics shardMetrics replicaRouterMetrics balancerMetrics heartbeatMetrics`,
     rows: {
       Metrics: {

@@ -20,7 +20,7 @@ function withoutPeer<Node extends { close(): unknown }>(
 
 export default {
   'quorate/paxos': {
-    plain: `ChangeRejectedError ballotAbove compareBallots isRegisterKey multiPaxosCodec parseBallot parseFastPaxosMessage
+    plain: `ChangeRejectedError multiPaxosCodec parseFastPaxosMessage
       parseMultiPaxosMessage parsePaxosMessage parseRegisterMessage recordsOf replayMultiPaxos
       replayMultiPaxosSnapshot replayPaxos replayRegister`,
     rows: {

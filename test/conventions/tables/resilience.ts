@@ -106,10 +106,6 @@ export default {
         make: (more) => new r.TimeLimit({ timeoutMs: 1, ...more }),
         waits: { run: waitingIn(() => new r.TimeLimit({ timeoutMs: 600_000 })) },
       },
-      WaitingQueue: {
-        make: 'it takes no options; RequestScheduler closes one',
-        waits: { wait: 'RequestScheduler waits in it' },
-      },
       wrap: { waits: { run: waitingIn(() => r.wrap(new r.Retry(), new r.TimeLimit({ timeoutMs: 600_000 }))) } },
       aimd: { make: r.aimd },
       gradient2: { make: r.gradient2 },

@@ -28,7 +28,7 @@ const trace = { seed: 1, heartbeats: 2000 };
 
 export default {
   'quorate/testing': {
-    plain: `ConformanceError EventQueue SimulatedDisk SimulationError VirtualClock always calmConditions canonicalText
+    plain: `ConformanceError SimulatedDisk SimulationError VirtualClock always calmConditions canonicalText
       casRegisterModel clockCases defaultConditions defaultWeights defineModel eventually formatEvent
       formatPath formatRecording jobEngineCases journalCases keyValueModel lockModel machineCases parseKeyValueHistory
       parseRecording queueModel raftReplayRules zabReplayRules

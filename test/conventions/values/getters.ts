@@ -72,7 +72,6 @@ export const INSTANCES: Readonly<Record<string, (fixture: RowFixture) => unknown
     return used(CommitNode.open({ transport, journal, participant }), (node) => node.commit('t', ['a']));
   },
   memoryStore: () => used(c.memoryStore(), (store) => store.put('a', bytes)),
-  StoredEntry: () => new c.StoredEntry('a', bytes, 1n),
   Registry: ({ keep }) => used(new c.Registry(keep(c.memoryStore())), (one) => one.register('a', instance).then(keep)),
   MemberRegistry({ keep }) {
     const member = keep(new Membership({ transport: memoryNodeOptions('a').transport, gpid }));
@@ -135,12 +134,12 @@ export const EXEMPT_GETTERS: Readonly<Record<string, string>> = {
 
 /** The generic exports that have no row in `values.test.ts`, by reason. */
 export const EXEMPT_GENERICS: Readonly<Record<string, string>> = {
-  'a collection that holds references, as a Map does': `EventQueue Cache Secret secret`,
+  'a collection that holds references, as a Map does': `Cache Secret secret`,
   'it has a test in values-edits.test.ts': `Hints`,
   'a pure function, or a wrapper that passes a value on within one call': `
     dottedValues
     mergeDotted writeDotted resultOf gather readRepair sloppyQuorum pickExcept retrying hedged Fallback
-    WaitingQueue wrap WrappedPolicy fake authentication groupByContent connectionOf openReplicaRouter upcasting expiresAt`,
+    wrap WrappedPolicy fake authentication groupByContent connectionOf openReplicaRouter upcasting expiresAt`,
   'the type parameter is the context of a pick, which is not kept': `
     ConsistentHashing NginxIpHash Layer HealthGate OutlierEjection Backups PreferLocal PriorityLevels SlowStart
     TwoLevels SessionTable CookieSessions ConnectionLimits`,

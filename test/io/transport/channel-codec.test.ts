@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { systemClock, type Codec, type Transport } from '../../../src/entries/core.ts';
-import { raftCodec } from '../../../src/entries/raft.ts';
+import { raftCodec } from '../../../src/replication/raft/message-codec.ts';
 import { RecordingTransport } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';

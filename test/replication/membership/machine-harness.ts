@@ -2,13 +2,13 @@ import type { NodeId } from '../../../src/entries/core.ts';
 import {
   create,
   initialState,
-  type GroupEvent,
   type Member,
   type MembershipCommand,
   type MembershipMachineOptions,
   type MembershipMessage,
   type MembershipOutput,
 } from '../../../src/entries/membership.ts';
+import type { GroupEvent } from '../../../src/replication/membership/messages.ts';
 
 /** Returns a run id (a formatted gpid) with this start time. */
 export function runOf(startTimeUs: number, pid = 1): string {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { create, type GroupEvent } from '../../../src/entries/membership.ts';
+import { create } from '../../../src/entries/membership.ts';
+import type { GroupEvent } from '../../../src/replication/membership/messages.ts';
 import { resolveOptions } from '../../../src/replication/membership/options.ts';
 import { memberOf, NO_GOSSIP, runOf, MembershipHarness } from './machine-harness.ts';
 

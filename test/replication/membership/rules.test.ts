@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { GroupEvent } from '../../../src/entries/membership.ts';
+import type { GroupEvent } from '../../../src/replication/membership/messages.ts';
 import { MAX_INCARNATION } from '../../../src/replication/membership/member.ts';
 import { suspicionMs, suspicionTimes } from '../../../src/replication/membership/suspicion.ts';
 import { memberOf, runOf, MembershipHarness } from './machine-harness.ts';

@@ -2,7 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { MalformedError } from '../../../src/entries/core.ts';
-import { configurationOf, parseMessage, raftCodec, type RaftMessage } from '../../../src/entries/raft.ts';
+import { configurationOf, parseMessage, type RaftMessage } from '../../../src/entries/raft.ts';
+import { raftCodec } from '../../../src/replication/raft/message-codec.ts';
 import { budget } from '../../support/budget.ts';
 import { message } from './any-message.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { NodeId, Transport } from '../../../src/entries/core.ts';
-import { raftCodec } from '../../../src/entries/raft.ts';
+import { raftCodec } from '../../../src/replication/raft/message-codec.ts';
 import { intercept } from '../../io/requests/intercept.ts';
 import { startCluster, write } from './node-cluster.ts';
 

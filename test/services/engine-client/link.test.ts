@@ -116,7 +116,7 @@ it.each([
   ['keeps answering', 30_000, 20, async () => {}],
   ['keeps failing', 5000, 20, () => Promise.reject(unavailable('failed'))],
 ])('with a flush deadline of 5 s, a client whose engine %s closes after %i ms', async (_, ms, count, answer) => {
-  const { clock, engine, link } = open();
+  const { clock, link } = open();
   link.flushDeadline = 5000;
   const flush = async () => {
     for (let sent = 0; sent < count; sent++)
@@ -128,7 +128,7 @@ it.each([
 });
 
 it('a client still flushes briefly when its flush deadline has passed', async () => {
-  const { clock, engine, link } = open();
+  const { clock, link } = open();
   link.flushDeadline = 0;
   const closedAt = link.close(() => sleep(clock, 500)).then(() => clock.now());
   await clock.run(2000);

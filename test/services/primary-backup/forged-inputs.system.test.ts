@@ -5,12 +5,11 @@ import {
   initialState,
   replay,
   type EpochRecord,
-  type FailoverCommand,
-  type FailoverMessage,
   type PrimaryBackupCommand,
   type PrimaryBackupMessage,
   type PrimaryBackupState,
 } from '../../../src/entries/primary-backup.ts';
+import type { FailoverCommand, FailoverMessage } from '../../../src/services/primary-backup/messages.ts';
 import { seedsFor } from '../../support/budget.ts';
 import { hasDefaultSeeds, namingSeed } from '../../replication/seeds.ts';
 import { SMALL_LIMITS, RandomInputs } from '../../replication/raft/random-inputs.ts';

@@ -1,10 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import {
-  initialState,
-  parseMessage,
-  type EpochRecord,
-  type FailoverMessage,
-} from '../../../src/entries/primary-backup.ts';
+import { initialState, parseMessage, type EpochRecord } from '../../../src/entries/primary-backup.ts';
+import type { FailoverMessage } from '../../../src/services/primary-backup/messages.ts';
 import {
   formatRecord,
   isOlderRecord,

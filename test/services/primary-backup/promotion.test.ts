@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { FailoverCommand } from '../../../src/entries/primary-backup.ts';
+import type { FailoverCommand } from '../../../src/services/primary-backup/messages.ts';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.ts';
 import type { StoreRequest } from './simulated-store.ts';
 

@@ -4,8 +4,6 @@ import {
   initialState,
   replay,
   type EpochRecord,
-  type FailoverCommand,
-  type Obstacle,
   type PrimaryBackupCommand,
   type PrimaryBackupMachine,
   type PrimaryBackupMessage,
@@ -13,6 +11,7 @@ import {
   type PrimaryBackupOutput,
   type PrimaryBackupState,
 } from '../../../src/entries/primary-backup.ts';
+import type { FailoverCommand, Obstacle } from '../../../src/services/primary-backup/messages.ts';
 import type { RaftRecord } from '../../../src/entries/raft.ts';
 import { configurationEntry, configurationOf } from '../../replication/raft/script.ts';
 import { Register, type StoreRequest } from './simulated-store.ts';

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../src/entries/core.ts';
-import type { EpochRecord, FailoverCommand, FailoverOutput } from '../../../src/entries/primary-backup.ts';
+import type { EpochRecord } from '../../../src/entries/primary-backup.ts';
+import type { FailoverCommand, FailoverOutput } from '../../../src/services/primary-backup/messages.ts';
 import { formatRecord, parseRecord } from '../../../src/services/primary-backup/record.ts';
 
 /** A request from a machine to the store. */

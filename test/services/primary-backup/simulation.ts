@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../src/entries/core.ts';
 import * as primaryBackup from '../../../src/entries/primary-backup.ts';
+import type { FailoverCommand } from '../../../src/services/primary-backup/messages.ts';
 import type { Link, TraceEvent } from '../../../src/entries/testing.ts';
 import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
 import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.ts';
@@ -43,7 +44,7 @@ export function runScenario(scenario: Scenario, onEvent?: (event: TraceEvent) =>
 const stateOf = (host: Host): primaryBackup.PrimaryBackupState => host.state() as primaryBackup.PrimaryBackupState;
 
 /** Casts a failover command: `LogCluster` is typed for log commands only, but forwards any command. */
-const asRequest = (command: primaryBackup.FailoverCommand): Request => command as unknown as Request;
+const asRequest = (command: FailoverCommand): Request => command as unknown as Request;
 
 class PrimaryBackupCluster extends LogCluster {
   readonly #scenario: Scenario;

@@ -16,7 +16,7 @@ function open(caps = {}, size = 1000) {
   });
   const request = vi.fn(pageAt);
   const engine = { name: 'the engine', caps: { wakes: true, ...caps }, async close() {}, read: request };
-  const log = new Log(new StreamLink(engine, { clock }) as never, 's', {});
+  const log = new Log(new StreamLink(engine as never, { clock }), 's', {});
   const ahead = new ReadAhead(log, infoOf());
   const read = async (from: number, partition = 0) => {
     const page = await ahead.read(partition, from, log.link.closed);

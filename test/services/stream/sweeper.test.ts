@@ -10,7 +10,7 @@ function open() {
   const clock = new VirtualClock();
   const sweep = vi.fn(async () => false);
   const engine = { name: 'the engine', caps: { wakes: false, administers: true }, async close() {}, sweep };
-  const link = new StreamLink(engine, { clock, onError() {} });
+  const link = new StreamLink(engine as never, { clock, onError() {} });
   const info = { ...infoOf(), maxBytes: 1600 };
   return { clock, sweep, start: () => new Sweeper({ link, readStoredInfo: async () => info } as never, info) };
 }

@@ -12,7 +12,7 @@ function open() {
   const unwatch = vi.fn();
   const bounds = vi.fn(async () => [4, 5, 6].map((end) => ({ end })));
   const engine = { name: 'the engine', caps: { wakes: false }, async close() {}, watch: () => unwatch, bounds };
-  const tail = new Tail(new StreamLink(engine, { clock, pollMs: 100 }) as never, infoOf());
+  const tail = new Tail(new StreamLink(engine as never, { clock, pollMs: 100 }), infoOf());
   const follow = () => {
     const wake = vi.fn();
     return { wake, leave: tail.follow({ offsets: new Map(range(3).map((partition) => [partition, 5])), wake }) };
@@ -57,7 +57,7 @@ it.each([
     return { records: [], next: 3, end: 3 };
   });
   const engine = { name: 'the engine', caps: { wakes: false }, async close() {}, read };
-  const log = new Log(new StreamLink(engine, { clock }) as never, 'orders', {});
+  const log = new Log(new StreamLink(engine as never, { clock }), 'orders', {});
   const opened = { info: infoOf(), tail: { follow: () => () => {} } };
   const cursor: Cursor = new Cursor(log, opened as never, new Map([[0, 0]]), () => {});
   const { signal } = new AbortController();

@@ -1,4 +1,4 @@
-import { raftCodec } from '../../../src/entries/raft.ts';
+import { raftCodec } from '../../../src/replication/raft/message-codec.ts';
 import { raftMessage } from '../fuzz/raft-messages.ts';
 import { anyValue } from '../fuzz/values.ts';
 import { frame, helloFrame } from '../../io/transport/stream-bench.ts';

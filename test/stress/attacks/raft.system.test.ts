@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { raftCodec, RaftNode, type RaftMessage } from '../../../src/entries/raft.ts';
+import { RaftNode, type RaftMessage } from '../../../src/entries/raft.ts';
+import { raftCodec } from '../../../src/replication/raft/message-codec.ts';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
 import { frame, helloFrame, StreamBench, tcp, type RawConnection } from '../../io/transport/stream-bench.ts';
 import { line, Notebook, startCluster, WatchedJournal } from '../../replication/raft/node-cluster.ts';

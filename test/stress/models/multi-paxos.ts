@@ -2,6 +2,7 @@ import type { NodeId } from '../../../src/entries/core.ts';
 import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
 import type * as Paxos from '../../../src/entries/paxos/core.ts';
 import * as paxosModule from '../../../src/entries/paxos/core.ts';
+import { ballotAbove, compareBallots } from '../../../src/replication/paxos/ballot.ts';
 import { normalizeWindow } from './send-window.ts';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
@@ -98,7 +99,7 @@ function bootstrap(module: ExploredMultiPaxos, id: NodeId): Paxos.MultiPaxosStat
 }
 
 function nextBallot(id: NodeId, { promised, begun, heardOf }: Paxos.MultiPaxosState): Paxos.Ballot {
-  return paxosModule.ballotAbove(id, promised, begun, heardOf)!;
+  return ballotAbove(id, promised, begun, heardOf)!;
 }
 
 /** The 1-based rank of a ballot among all possible ballots. */
@@ -122,7 +123,7 @@ function normalize(state: Paxos.MultiPaxosState): void {
   const { log } = state;
   log.voteCount = log.entries.length;
   log.runs = log.runs
-    .filter(({ ballot }, i) => i === 0 || paxosModule.compareBallots(ballot, log.runs[i - 1]!.ballot) !== 0)
+    .filter(({ ballot }, i) => i === 0 || compareBallots(ballot, log.runs[i - 1]!.ballot) !== 0)
     .map(({ index, ballot }) => ({ index, number: index, ballot }));
 }
 

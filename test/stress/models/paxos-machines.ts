@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/entries/core.ts';
-import { compareBallots } from '../../../src/entries/paxos/core.ts';
+import { compareBallots } from '../../../src/replication/paxos/ballot.ts';
 import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
 import type * as Paxos from '../../../src/entries/paxos/core.ts';
 import * as paxosModule from '../../../src/entries/paxos/core.ts';

@@ -1,5 +1,6 @@
 import { NOTHING, seedRandom, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.ts';
 import type * as PrimaryBackup from '../../../src/entries/primary-backup.ts';
+import type { Office } from '../../../src/services/primary-backup/state.ts';
 import type { Entry, LeaderLogRecord } from '../../../src/replication/consensus/leader-log/entry.ts';
 import { normalize } from './leader-log.ts';
 import { STORE, type StoreAnswer, type StoreRequest } from './record-store.ts';
@@ -138,7 +139,7 @@ export class Host implements Machine<HostMessage, HostCommand, HostOutput, HostR
     this.#wake();
   }
 
-  #review(office: PrimaryBackup.Office, keepingUp: readonly NodeId[]): void {
+  #review(office: Office, keepingUp: readonly NodeId[]): void {
     const { next } = office;
     for (const { id } of this.#state.member.peers) {
       const isClose = keepingUp.includes(id);

@@ -1,5 +1,6 @@
 import { BaseMachine, nextRandom, seedRandom, type NodeId, type RandomState } from '../../../src/entries/core.ts';
-import type { EpochRecord, FailoverCommand, FailoverOutput } from '../../../src/entries/primary-backup.ts';
+import type { EpochRecord } from '../../../src/entries/primary-backup.ts';
+import type { FailoverCommand, FailoverOutput } from '../../../src/services/primary-backup/messages.ts';
 
 /** The store's name among the nodes of a model. */
 export const STORE = 'store';

@@ -83,7 +83,7 @@ export interface Identity {
   readonly restored?: true;
 }
 
-/** A record of the identity of another member's journal, as that member announced it. @group Machine */
+/** A record of the identity of another member's journal, as that member announced it. */
 export interface Introduced {
   readonly type: 'introduced';
   readonly member: NodeId;

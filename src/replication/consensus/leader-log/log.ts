@@ -30,7 +30,7 @@ export interface LogState {
   memoryBytes: number;
 }
 
-/** Where a term begins in the log. @group Machine */
+/** Where a term begins in the log. */
 export interface TermStart {
   readonly index: number;
   readonly term: number;

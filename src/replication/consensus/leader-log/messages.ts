@@ -25,7 +25,7 @@ export type LeaderLogMessage =
   | IntroductionReply
   | Removed;
 
-/** Replicates entries, carries the commit index, and serves as a heartbeat (figure 2, AppendEntries). @group Machine */
+/** Replicates entries, carries the commit index, and serves as a heartbeat (figure 2, AppendEntries). */
 export interface AppendEntries {
   readonly type: 'appendEntries';
   readonly term: number;
@@ -40,10 +40,10 @@ export interface AppendEntries {
   readonly round: number;
 }
 
-/** Answers {@link AppendEntries}. @group Machine */
+/** Answers {@link AppendEntries}. */
 export type AppendEntriesReply = AppendAccepted | AppendRejected;
 
-/** The follower's log equals the leader's up to `matchIndex`, and is durable up to that index. @group Machine */
+/** The follower's log equals the leader's up to `matchIndex`, and is durable up to that index. */
 export interface AppendAccepted {
   readonly type: 'appendEntriesReply';
   readonly success: true;
@@ -73,7 +73,7 @@ export interface AppendRejected {
   readonly round: number;
 }
 
-/** A chunk of a snapshot (figure 13, InstallSnapshot). @group Machine */
+/** A chunk of a snapshot (figure 13, InstallSnapshot). */
 export interface InstallSnapshot {
   readonly type: 'installSnapshot';
   readonly term: number;
@@ -85,7 +85,7 @@ export interface InstallSnapshot {
   readonly done: boolean;
 }
 
-/** Answers {@link InstallSnapshot}. @group Machine */
+/** Answers {@link InstallSnapshot}. */
 export interface InstallSnapshotReply {
   readonly type: 'installSnapshotReply';
   readonly term: number;
@@ -125,7 +125,7 @@ export interface ReadIndex {
   readonly ask: number;
 }
 
-/** Answers a {@link ReadIndex}, and also all earlier requests of the same incarnation. @group Machine */
+/** Answers a {@link ReadIndex}, and also all earlier requests of the same incarnation. */
 export interface ReadIndexReply {
   readonly type: 'readIndexReply';
   readonly term: number;

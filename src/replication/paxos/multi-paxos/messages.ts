@@ -21,7 +21,7 @@ export interface Prepare {
   readonly preVote?: 'request' | 'granted';
 }
 
-/** Phase 1b: the sender promises to accept nothing below this ballot, and reports its votes. @group Machine */
+/** Phase 1b: the sender promises to accept nothing below this ballot, and reports its votes. */
 export interface Promised {
   readonly type: 'promised';
   readonly ballot: Ballot;
@@ -58,7 +58,7 @@ export interface Accept {
   readonly origin?: EntryOrigin;
 }
 
-/** Phase 2b: an acceptor reports how far it has accepted entries. @group Machine */
+/** Phase 2b: an acceptor reports how far it has accepted entries. */
 export interface Accepted {
   readonly type: 'accepted';
   readonly ballot: Ballot;
@@ -67,7 +67,7 @@ export interface Accepted {
   readonly round: number;
 }
 
-/** Rejects a ballot that is too low, so that its proposer need not wait for a timeout. @group Machine */
+/** Rejects a ballot that is too low, so that its proposer need not wait for a timeout. */
 export interface Refused {
   readonly type: 'refused';
   /** The ballot that was refused. */
@@ -88,7 +88,7 @@ export interface Truncated {
   readonly snapshotIndex: number;
 }
 
-/** Another member asks the leader for an index from which its own reads are linearizable. @group Machine */
+/** Another member asks the leader for an index from which its own reads are linearizable. */
 export interface ReadIndex {
   readonly type: 'readIndex';
   /** The sequence number of this request within the sender's incarnation. */
@@ -97,7 +97,7 @@ export interface ReadIndex {
   readonly incarnation: number;
 }
 
-/** The leader's answer to a read request. It is valid for all reads that began before the request. @group Machine */
+/** The leader's answer to a read request. It is valid for all reads that began before the request. */
 export interface ReadIndexReply {
   readonly type: 'readIndexReply';
   readonly ask: number;

@@ -113,7 +113,7 @@ export interface MultiPaxosState extends LogMachineState {
   unstored: UnstoredVotes[];
 }
 
-/** Deadlines by name; `Infinity` for a timer that is not set. @group Machine */
+/** Deadlines by name; `Infinity` for a timer that is not set. */
 export interface Timers {
   /** When to start an election. */
   election: number;
@@ -125,14 +125,14 @@ export interface Timers {
   introduction: number;
 }
 
-/** The members that were chosen at a log index. They apply to all later indexes. @group Machine */
+/** The members that were chosen at a log index. They apply to all later indexes. */
 export interface KnownMembership {
   /** The log index at which these members were chosen; 0 for the initial members. */
   readonly index: number;
   readonly data: Membership;
 }
 
-/** A requested membership change. @group Machine */
+/** A requested membership change. */
 export interface PendingChange extends Membership {
   readonly id: number;
   /** @internal The request. Until the first step, the target members are computed from it again. */
@@ -141,14 +141,14 @@ export interface PendingChange extends Membership {
   begun: boolean;
 }
 
-/** What an acceptor promised to a candidate. @group Machine */
+/** What an acceptor promised to a candidate. */
 export interface PromiseState {
   readonly id: NodeId;
   /** The log index at which the acceptor's remaining votes begin; `null` once all have arrived. */
   next: number | null;
 }
 
-/** What a leader knows about another member. Invariant: `acceptedIndex < nextIndex`. @group Machine */
+/** What a leader knows about another member. Invariant: `acceptedIndex < nextIndex`. */
 export interface PeerState {
   readonly id: NodeId;
   /** The next entry to send. */
@@ -177,7 +177,7 @@ export interface PeerState {
   heardAt: number;
 }
 
-/** A pending write of votes. When it completes, the votes are durable. @group Machine */
+/** A pending write of votes. When it completes, the votes are durable. */
 export interface UnstoredVotes {
   write: number;
   /** The first log index of these votes. */

@@ -10,7 +10,7 @@ import { ClientTable } from './once.ts';
 import type { ResolvedRegisterOptions } from './options.ts';
 import { deepCopy, getOwn } from './value.ts';
 
-/** An operation on a register, requested by the host or by the node itself. @group Machine */
+/** An operation on a register, requested by the host or by the node itself. */
 export interface Change {
   /** The id that the host gave the operation; 0 if no caller is waiting. */
   id: number;
@@ -25,7 +25,7 @@ export interface Change {
   readonly deadline: number;
 }
 
-/** The result of a change. @group Machine */
+/** The result of a change. */
 export interface Result {
   /** The register's value after the change. */
   readonly value: unknown;
@@ -34,12 +34,12 @@ export interface Result {
   readonly cause: string | null;
 }
 
-/** The results of several consecutive changes. @group Machine */
+/** The results of several consecutive changes. */
 export interface Changed extends Omit<Accepted, 'accepted'> {
   readonly results: readonly Result[];
 }
 
-/** A batch of changes as it was proposed in one ballot. @group Machine */
+/** A batch of changes as it was proposed in one ballot. */
 export interface Attempt extends Changed {
   /** The round of the ballot in which the changes were proposed. */
   readonly round: number;

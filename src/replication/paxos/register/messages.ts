@@ -38,7 +38,7 @@ export function contentOf({ value, applied, replies }: Content): Content {
 /** The report of an acceptor that has accepted nothing. */
 export const NOTHING_ACCEPTED: Accepted = { accepted: null, value: null, applied: {} };
 
-/** A request or an answer about one register. An answer carries the ballot of its request. @group Machine */
+/** A request or an answer about one register. An answer carries the ballot of its request. */
 export interface OfRegister {
   readonly key: string;
   readonly ballot: Ballot;
@@ -59,7 +59,7 @@ export interface OfRegister {
   readonly acceptsPatches?: boolean;
 }
 
-/** Phase 2: asks an acceptor to accept this value. @group Machine */
+/** Phase 2: asks an acceptor to accept this value. */
 export interface Proposal extends OfRegister, Omit<Accepted, 'accepted'> {
   /**
    * A ballot to promise at the same time, so that the proposer can skip phase 1 for its next change (section 2.2.1).
@@ -78,7 +78,7 @@ export interface Proposal extends OfRegister, Omit<Accepted, 'accepted'> {
   };
 }
 
-/** Phase 2: an acceptor confirms that it has accepted the value. @group Machine */
+/** Phase 2: an acceptor confirms that it has accepted the value. */
 export interface Acceptance extends OfRegister {
   /**
    * Whether the sender has proposed its own changes to the register and does not know their outcome yet. The sender
@@ -87,10 +87,10 @@ export interface Acceptance extends OfRegister {
   readonly undecided: boolean;
 }
 
-/** Reports an acceptor's accepted value. As the reply to `prepare`, it is also a promise. @group Machine */
+/** Reports an acceptor's accepted value. As the reply to `prepare`, it is also a promise. */
 export interface Report extends OfRegister, Accepted {}
 
-/** An acceptor refuses a request, because it has promised a higher ballot. @group Machine */
+/** An acceptor refuses a request, because it has promised a higher ballot. */
 export interface Refusal extends OfRegister {
   readonly promised: Ballot;
 }
@@ -114,10 +114,10 @@ export interface RegisterItems {
   refused: Refusal;
 }
 
-/** The kinds of {@link RegisterItems}. @group Machine */
+/** The kinds of {@link RegisterItems}. */
 export type ItemType = keyof RegisterItems;
 
-/** Items of one kind. @group Machine */
+/** Items of one kind. */
 export type ItemsMessage = {
   readonly [Type in ItemType]: { readonly type: Type; readonly items: readonly RegisterItems[Type][] };
 }[ItemType];
@@ -135,7 +135,7 @@ export interface Recover {
   readonly after: string;
 }
 
-/** One part of a node's registers, in key order. Sent to a node that starts with an empty journal. @group Machine */
+/** One part of a node's registers, in key order. Sent to a node that starts with an empty journal. */
 export interface Registers {
   readonly type: 'registers';
   /** The ballot of the request. */

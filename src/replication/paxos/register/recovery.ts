@@ -20,7 +20,7 @@ import { getOwn } from './value.ts';
  * and asks all members again.
  */
 
-/** The progress of recovery, in which a node fetches the others' registers before it takes part. @group Machine */
+/** The progress of recovery, in which a node fetches the others' registers before it takes part. */
 export interface Recovery {
   /** The others accept nothing below this ballot. */
   readonly ballot: Ballot;

@@ -9,12 +9,12 @@ import { output, type Context } from './context.ts';
 import { NOTHING_ACCEPTED, type Accepted, type RegisterItems } from './messages.ts';
 import { getOwn } from './value.ts';
 
-/** A request that a proposer sends to all members, and resends to members that do not reply. @group Machine */
+/** A request that a proposer sends to all members, and resends to members that do not reply. */
 export type Question = {
   readonly [Type in 'read' | 'prepare' | 'accept']: { readonly type: Type; readonly item: RegisterItems[Type] };
 }['read' | 'prepare' | 'accept'];
 
-/** The proposer's state for a register with pending operations. @group Machine */
+/** The proposer's state for a register with pending operations. */
 export interface Round {
   /** The changes that wait for the next round. */
   queue: Change[];

@@ -35,7 +35,7 @@ export type RegisterRecord =
   /** This node has recovered the other nodes' data, and takes part in the protocol. */
   | { readonly type: 'admitted' };
 
-/** An answer of this node's acceptor to its own proposer. @group Machine */
+/** An answer of this node's acceptor to its own proposer. */
 export interface OwnAnswer {
   readonly type: ItemType;
   readonly item: RegisterItems[ItemType];
@@ -43,7 +43,7 @@ export interface OwnAnswer {
   readonly after: number;
 }
 
-/** The writes of one turn (a batch of inputs) that are not durable yet. @group Machine */
+/** The writes of one turn (a batch of inputs) that are not durable yet. */
 export interface UnstoredTurn {
   /** The number of the turn's last write. */
   write: number;

@@ -3,7 +3,7 @@ import { isQuorum } from '../../../base/quorum/decide.ts';
 import type { QuorumSystem } from '../../../base/quorum/system.ts';
 import { compareBallots, type Ballot } from '../ballot.ts';
 
-/** For each acceptor, the highest ballot in which it is known to have accepted a value. @group Machine */
+/** For each acceptor, the highest ballot in which it is known to have accepted a value. */
 export type Acceptances = Record<NodeId, Ballot | null>;
 
 /** Records that an acceptor has accepted a ballot's proposal. A late reply for a lower ballot is ignored. */

@@ -2,13 +2,13 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import type { Ballot } from '../ballot.ts';
 import type { Proposal } from './acceptor.ts';
 
-/** Phase 1 (a): a proposer asks for a promise. @group Machine */
+/** Phase 1 (a): a proposer asks for a promise. */
 export interface Prepare {
   readonly type: 'prepare';
   readonly ballot: Ballot;
 }
 
-/** Phase 1 (b): the promise, with what the acceptor had accepted. @group Machine */
+/** Phase 1 (b): the promise, with what the acceptor had accepted. */
 export interface PromiseReply {
   readonly type: 'promise';
   readonly ballot: Ballot;
@@ -20,13 +20,13 @@ export interface Accept extends Proposal {
   readonly type: 'accept';
 }
 
-/** Phase 2 (b): the acceptor has accepted the proposal. @group Machine */
+/** Phase 2 (b): the acceptor has accepted the proposal. */
 export interface Accepted {
   readonly type: 'accepted';
   readonly ballot: Ballot | null;
 }
 
-/** An acceptor refuses a ballot that is lower than the ballot it has promised. @group Machine */
+/** An acceptor refuses a ballot that is lower than the ballot it has promised. */
 export interface Refused {
   readonly type: 'refused';
   /** The ballot that is refused. */
@@ -45,7 +45,7 @@ export interface Chosen {
   readonly value: Uint8Array;
 }
 
-/** Asks which value is chosen, and announces the identity of the sender's journal. @group Machine */
+/** Asks which value is chosen, and announces the identity of the sender's journal. */
 export interface Inquiry {
   readonly type: 'inquiry';
   readonly identity: string;

@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/core/node-id.ts';
 import { compareBallots, type Ballot } from '../ballot.ts';
 import type { Proposal } from './acceptor.ts';
 
-/** An attempt of a proposer to have a value chosen: one ballot. @group Machine */
+/** An attempt of a proposer to have a value chosen: one ballot. */
 export interface Attempt {
   /** The ballot of the attempt; `null` in the fast round of Fast Paxos. */
   readonly ballot: Ballot | null;
@@ -14,7 +14,7 @@ export interface Attempt {
   outbid: Ballot | null;
 }
 
-/** What acceptors had accepted when they promised a ballot. @group Machine */
+/** What acceptors had accepted when they promised a ballot. */
 export type Promises = Record<NodeId, Proposal | null>;
 
 /**

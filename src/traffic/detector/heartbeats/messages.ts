@@ -44,7 +44,7 @@ export interface Heartbeat {
   readonly announcesSilence?: boolean;
 }
 
-/** Announces that this run stops on purpose, and sends no more heartbeats. @group Machine */
+/** Announces that this run stops on purpose, and sends no more heartbeats. */
 export interface Stopping {
   readonly type: 'stopping';
   readonly run: string;

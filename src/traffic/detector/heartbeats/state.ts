@@ -36,7 +36,7 @@ export interface HeartbeatState {
  */
 export type PeerCondition = 'awaited' | 'trusted' | 'suspected' | 'stopped';
 
-/** The state of a watched peer. @group Machine */
+/** The state of a watched peer. */
 export interface PeerState {
   id: NodeId;
   condition: PeerCondition;
@@ -88,7 +88,7 @@ export interface PeerState {
   detector: readonly number[] | null;
 }
 
-/** A run that was replaced by another, or announced that it is stopping. @group Machine */
+/** A run that was replaced by another, or announced that it is stopping. */
 export interface RetiredRun {
   readonly run: string;
   /**

@@ -104,7 +104,7 @@ export class ProxyHost {
           'sticky',
           sticky as StickyCookie & { learn?: false },
           `cookie learn secret ${COOKIE_KEYS}`,
-          options,
+          reporter,
         );
         this.sessions = createSessions(this.pool, sticky);
         // The cast is safe: a retry uses only `pickInView` and the inner balancers.

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { multiPaxosCodec } from '../../../../src/entries/paxos.ts';
+import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.ts';
 import type { LogEntry } from '../../../../src/entries/paxos/core.ts';
 import { bootstrapRecords, Member } from './script.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { RegisterItems } from '../../../../src/entries/paxos/core.ts';
+import type { RegisterItems } from '../../../../src/replication/paxos/register/messages.ts';
 import { ballot, ScriptedNode } from './script.ts';
 
 const proposal = (round: number, proposer: string, value: unknown): RegisterItems['accept'] => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { RegisterItems } from '../../../../src/entries/paxos/core.ts';
+import type { RegisterItems } from '../../../../src/replication/paxos/register/messages.ts';
 import { compareBallots } from '../../../../src/replication/paxos/ballot.ts';
 import { ballot, ScriptedNode } from './script.ts';
 import { ClientTable } from '../../../../src/replication/paxos/register/once.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { RegisterItems } from '../../../../src/entries/paxos/core.ts';
+import type { RegisterItems } from '../../../../src/replication/paxos/register/messages.ts';
 import { choose } from '../../../../src/entries/quorum.ts';
 import { ballot, ScriptedNode } from './script.ts';
 

@@ -7,12 +7,12 @@ import {
   type Once,
   type Register,
   type RegisterCommand,
-  type RegisterItems,
   type RegisterMessage,
   type RegisterOptions,
   type RegisterOutput,
   type RegisterRecord,
 } from '../../../../src/entries/paxos/core.ts';
+import type { RegisterItems } from '../../../../src/replication/paxos/register/messages.ts';
 
 /** The change functions used by the tests. */
 export const changes = {

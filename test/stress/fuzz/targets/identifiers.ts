@@ -9,7 +9,8 @@ import {
 import { checkAddress } from '../../../../src/io/transport/tcp/address.ts';
 import type { Random } from '../random.ts';
 import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';
-import { formatAddress, parseAddress } from 'quorate/core';
+import { parseAddress } from 'quorate/core';
+import { formatAddress } from '../../../../src/base/core/address.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

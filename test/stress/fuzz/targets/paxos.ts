@@ -1,7 +1,6 @@
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import { NOTHING, type Input } from '../../../../src/entries/core.ts';
 import {
-  compareBallots,
   createFastPaxos,
   initialPaxosState,
   parseFastPaxosMessage,
@@ -12,6 +11,7 @@ import {
   type PaxosMessage,
   type PaxosRecord,
 } from '../../../../src/entries/paxos/core.ts';
+import { compareBallots } from '../../../../src/replication/paxos/ballot.ts';
 import { decodeRecord, encodeRecord } from '../../../../src/replication/paxos/single-decree/record-codec.ts';
 import { anyBallot } from '../multi-paxos-messages.ts';
 import type { Random } from '../random.ts';

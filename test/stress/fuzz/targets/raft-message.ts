@@ -1,7 +1,8 @@
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import type { Codec } from '../../../../src/entries/core.ts';
 import { parseMessage as parsePrimaryBackupMessage } from '../../../../src/entries/primary-backup.ts';
-import { parseMessage, raftCodec } from '../../../../src/entries/raft.ts';
+import { parseMessage } from '../../../../src/entries/raft.ts';
+import { raftCodec } from '../../../../src/replication/raft/message-codec.ts';
 import { parseMessage as parseZabMessage } from '../../../../src/entries/zab.ts';
 import { primaryBackupMessage } from '../primary-backup-messages.ts';
 import { raftMessage } from '../raft-messages.ts';

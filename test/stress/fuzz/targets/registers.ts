@@ -1,7 +1,6 @@
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import { NOTHING, type Input } from '../../../../src/entries/core.ts';
 import {
-  compareBallots,
   initialRegisterState,
   parseRegisterMessage,
   RegisterMachine,
@@ -10,6 +9,7 @@ import {
   type RegisterCommand,
   type RegisterMessage,
 } from '../../../../src/entries/paxos/core.ts';
+import { compareBallots } from '../../../../src/replication/paxos/ballot.ts';
 import { decodeRecord, encodeRecords } from '../../../../src/replication/paxos/register/journal.ts';
 import type { Random } from '../random.ts';
 import { registerMessage, registerRecord } from '../register-messages.ts';

@@ -2,7 +2,6 @@ import { NOTHING, type Input, type NodeId, type Outgoing } from '../../../../src
 import {
   create,
   initialState,
-  type Heartbeat,
   type HeartbeatCommand,
   type HeartbeatMachine,
   type HeartbeatMessage,
@@ -10,6 +9,7 @@ import {
   type HeartbeatOutput,
   type HeartbeatPeer,
 } from '../../../../src/entries/detector/heartbeats.ts';
+import type { Heartbeat } from '../../../../src/traffic/detector/heartbeats/messages.ts';
 import { gpidOf, runOf } from './any-message.ts';
 
 /** An output and its time. */

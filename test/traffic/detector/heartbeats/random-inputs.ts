@@ -1,12 +1,12 @@
 import type { Input } from '../../../../src/entries/core.ts';
 import { ChenNfdE, FixedTimeout, LogisticPhi, type FailureDetector } from '../../../../src/entries/detector.ts';
 import type {
-  Heartbeat,
   HeartbeatCommand,
   HeartbeatMessage,
   HeartbeatOptions,
   HeartbeatState,
 } from '../../../../src/entries/detector/heartbeats.ts';
+import type { Heartbeat } from '../../../../src/traffic/detector/heartbeats/messages.ts';
 import { gpidOf, runOf } from './any-message.ts';
 
 type HeartbeatInput = Input<HeartbeatMessage, HeartbeatCommand>;
