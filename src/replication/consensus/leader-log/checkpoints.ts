@@ -6,7 +6,7 @@ import { QuorateError } from '../../../base/core/errors.ts';
 import type { Journal } from '../../../base/core/journal.ts';
 import { checkpoint } from '../../../io/driver/checkpoint.ts';
 import type { LeaderLogOutput } from './commands.ts';
-import type { ProtocolName } from './protocol.ts';
+import type { ProtocolName } from '../protocol-names.ts';
 import { encodeRecords, snapshotHeader } from './record-codec.ts';
 import type { SnapshotHeader } from './state.ts';
 

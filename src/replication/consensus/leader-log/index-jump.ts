@@ -6,7 +6,7 @@ import { applyTo, requireResults, type CommittedCommand, type StateMachine } fro
 import { withHeader } from './checkpoints.ts';
 import type { Identity, LeaderLogRecord } from './entry.ts';
 import { lastTerm } from './log.ts';
-import type { ProtocolName } from './protocol.ts';
+import type { ProtocolName } from '../protocol-names.ts';
 import { decodeEntry, encodeRecords } from './record-codec.ts';
 import {
   configurationIndex,

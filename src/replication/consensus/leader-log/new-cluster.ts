@@ -17,7 +17,7 @@ import { withHeader } from './checkpoints.ts';
 import { configurationOf } from './configuration.ts';
 import type { Configuration, LeaderLogRecord } from './entry.ts';
 import { resolveLeaderLogOptions, type LeaderLogOptions } from './options.ts';
-import type { ProtocolName } from './protocol.ts';
+import type { ProtocolName } from '../protocol-names.ts';
 import { decodeRecord, encodeRecord, protocolOf, snapshotHeader } from './record-codec.ts';
 import { checkLogEnd } from './recovery.ts';
 import { blankState, replay, replaySnapshot, type LeaderLogState } from './state.ts';

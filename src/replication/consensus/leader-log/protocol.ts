@@ -10,12 +10,6 @@ import type { Configuration } from './entry.ts';
  * The protocols differ in how a server becomes the leader, and in which servers must store an entry to commit it.
  */
 
-/** The protocol names. Journal records store the array index, so the order must not change. */
-export const PROTOCOLS = ['Raft', 'Zab', 'primary-backup'] as const;
-
-/** One of {@link PROTOCOLS}. */
-export type ProtocolName = (typeof PROTOCOLS)[number];
-
 /** The rules that differ between Raft, Zab and primary-backup, which share the code of the replicated log. */
 export interface Protocol<ProtocolServer extends Server = Server, Message = unknown, Command = unknown> {
   /** Handles a message that is not about the log. */

@@ -11,7 +11,7 @@ import { decodeEntryData, encodeEntryData, kindOfEntry, typeOfEntry } from '../l
 import { HeaderCodec } from '../../log/snapshot-header.ts';
 import { isEntry, type Entry, type LeaderLogRecord } from './entry.ts';
 import { parseConfiguration } from './parse.ts';
-import { PROTOCOLS, type ProtocolName } from './protocol.ts';
+import { PROTOCOLS, type ProtocolName } from '../protocol-names.ts';
 import type { SnapshotHeader } from './state.ts';
 
 /*

@@ -8,7 +8,7 @@ import { configurationOf } from './configuration.ts';
 import type { Identity, LeaderLogRecord } from './entry.ts';
 import { jumpAfterRestore } from './index-jump.ts';
 import type { ResolvedNodeOptions } from './node/options.ts';
-import type { ProtocolName } from './protocol.ts';
+import type { ProtocolName } from '../protocol-names.ts';
 import { decodeRecord, encodeRecords, protocolOf, snapshotHeader } from './record-codec.ts';
 import { inconsistentJournalError, replay, replaySnapshot, type LeaderLogState } from './state.ts';
 

@@ -5,7 +5,7 @@ import { groupChannelName, resolveSizeOption, maxPayloadBytes } from '../../../.
 import { resolveLogNodeOptions, type LogNodeOptions, type ResolvedLogNodeOptions } from '../../../log/log-options.ts';
 import type { AnyStateMachine, StateMachine } from '../../../log/state-machine.ts';
 import { leaderLogCodec } from '../message-codec.ts';
-import type { ProtocolName } from '../protocol.ts';
+import type { ProtocolName } from '../../protocol-names.ts';
 import type { LeaderLogOptions, ResolvedLeaderLogOptions } from '../options.ts';
 import { resolveFailback, type FailbackOptions } from './failback.ts';
 
