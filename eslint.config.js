@@ -77,8 +77,10 @@ const wholeMath = { selector: "Identifier[name='Math']:not(MemberExpression > .o
 
 /** @param {string} object @param {string} names */
 const member = (object, names) => `MemberExpression[object.name='${object}'][property.name=/^(${names})$/]`;
+/** Matches a node whose `field` is a variable or a property with one of the names. @param {string} field @param {string} names */
+const naming = (field, names) => `:matches([${field}.name=/^(${names})$/], [${field}.property.name=/^(${names})$/])`;
 /** @param {string} names */
-const callOf = (names) => `CallExpression:matches([callee.name=/^(${names})$/], [callee.property.name=/^(${names})$/])`;
+const callOf = (names) => `CallExpression${naming('callee', names)}`;
 
 /** The raw forms of what has one home, each with its replacement. */
 const rawForms = [
@@ -94,8 +96,17 @@ const rawForms = [
   ],
   [`CallExpression > ${member('globalThis', 'fetch')}.callee`, 'platformFetch of io/client'],
   [callOf('queueMicrotask'), 'inMicrotask of base/core'],
-  [callOf('emitWarning'), 'reporter or warn of base/core'],
-  [callOf('checkOptionNames'), 'checkOptionKeys of base/core'],
+  [callOf('emitWarning'), 'a Reporter of base/core'],
+  [`${callOf('checkOptions')}[arguments.0.value='options']`, 'the types, and checkOptionKeys of base/core'],
+  ['CallExpression[callee.name=/^shared(WeakMap)?$/]', 'an argument, or INTERNALS of base/core'],
+  [`AssignmentExpression[operator='??=']${naming('left', 'clos(ed|ing)|stopping')}`, 'Lifetime of base/waiting'],
+  ['PropertyDefinition[key.name=/^(isClosed|closed)$/][value.value=false]', 'Lifetime of base/waiting'],
+  ["VariableDeclaration[kind='let'] > [id.name=/^(isClosed|closing)$/]", 'Lifetime of base/waiting'],
+  [`${callOf('setPrototypeOf')}[arguments.0.name='error']`, 'one class for each error'],
+  [
+    `BinaryExpression${naming('left', 'name')}[right.value=/^(Quorate|Request|Closed|Overloaded|Refused)Error$/]`,
+    'isQuorateError or isErrorClass of base/core',
+  ],
   ['CallExpression[callee.name=/^(btoa|atob)$/]', 'toBase64 or fromBase64 of Uint8Array'],
   [`${callOf('padStart')}[arguments.0.value=2][callee.object.arguments.0.value=16]`, 'toHex of Uint8Array'],
   ['Literal[regex.pattern=/^.p.(Surrogate|Cs).$/]', 'isWellFormed or toWellFormed'],
@@ -110,7 +121,7 @@ const rawForms = [
 const homes = [
   'src/io/client/platform-fetch.ts',
   'src/base/waiting/*.ts',
-  'src/base/core/{system,report,histogram,call-listener}.ts',
+  'src/base/core/{system,report,histogram,call-listener,copies,machine}.ts',
   'src/tools/testing/conformance/clock.ts',
 ];
 

@@ -145,6 +145,12 @@ describe('lint rules for APIs that have a project wrapper', () => {
     'setTimeout(() => {}, 1);',
     "process.emitWarning('it failed');",
     "await import('yaml');",
+    "sharedWeakMap('states');",
+    'export class Part {\n  isClosed = false;\n}',
+    'part.closing ??= part.close();',
+    "checkOptions('options', {});",
+    "export const isRefusal: boolean = error.name === 'RequestError';",
+    'Object.setPrototypeOf(error, null);',
   ])('rejects %j even in a platform adapter', async (code) => {
     expect(await rulesBrokenBy('src/io/transport/tcp/connector.ts', code)).toEqual([syntax]);
     expect(await rulesBrokenBy('src/base/waiting/shutdown.ts', code)).toEqual([]);

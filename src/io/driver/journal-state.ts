@@ -10,6 +10,7 @@ interface JournalState {
 }
 
 /** A table, because a custom journal is the user's object, and may be frozen. */
+// eslint-disable-next-line no-restricted-syntax -- users implement journals
 const states = /* @__PURE__ */ sharedWeakMap<Journal, JournalState>('journals');
 
 /** Returns the shared state of a journal, and creates it on first use. */

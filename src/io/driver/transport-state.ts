@@ -9,6 +9,7 @@ import type { Transport } from '../../base/core/transport.ts';
 export interface TransportState {}
 
 /** A table, because a custom transport is the user's object, and may be frozen. */
+// eslint-disable-next-line no-restricted-syntax -- users implement transports
 const states = /* @__PURE__ */ sharedWeakMap<Transport, TransportState>('transports');
 
 /** Returns the shared state of a transport, and creates it on first use. */

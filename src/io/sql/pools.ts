@@ -42,6 +42,7 @@ interface PoolState {
   pinnedConnections?: object;
 }
 
+// eslint-disable-next-line no-restricted-syntax -- a pool belongs to its driver
 const poolStates = /* @__PURE__ */ sharedWeakMap<object, PoolState>('poolStates');
 
 /** Returns the state of a driver's pool. It is kept in a table, because the pool belongs to the application. */

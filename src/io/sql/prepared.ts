@@ -20,6 +20,7 @@ const PREPARE_MARKER = ' /* prepared */';
 const MAX_PREPARED = 100;
 
 /** For each `pg` client, the names of its prepared statements, keyed by statement text. */
+// eslint-disable-next-line no-restricted-syntax -- a client belongs to its driver
 const namesByClient = /* @__PURE__ */ sharedWeakMap<PgClient, Map<string, string>>('namesByClient');
 
 interface PgClient {

@@ -30,6 +30,7 @@ interface Lookup {
   run(): Promise<boolean>;
 }
 
+// eslint-disable-next-line no-restricted-syntax -- the process has one thread pool for lookups
 const { queued, running, deadNames } = shared('lookups', {
   queued: new Set<Lookup>(),
   running: new Set<Lookup>(),

@@ -169,6 +169,7 @@ export class StepErrorCodec {
     const data = valueOf({ ...thrown, value: thrown.data });
     if (classes === undefined) return data;
     const error = isQuorate === true ? new QuorateError('failed', '') : new Error();
+    // eslint-disable-next-line no-restricted-syntax -- a stored error gets its user's class back
     Object.setPrototypeOf(error, this.#prototypeOf(classes, declaredClass));
     const fields = {
       ...(data as object),

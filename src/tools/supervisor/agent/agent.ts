@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { callListeners } from '../../../base/core/call-listener.ts';
 import type { Cancel, Clock } from '../../../base/core/clock.ts';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../base/core/options.ts';
 import { reasonOf } from '../../../base/core/reason.ts';
 import { Reporter } from '../../../base/core/report.ts';
 import { systemClock } from '../../../base/core/system.ts';
@@ -48,7 +48,7 @@ const TICK_MS = 100;
  * @throws InvalidOptionError
  */
 export async function openAgent(options: AgentOptions): Promise<Agent> {
-  const { directory } = checkOptions('options', options, 'an object with directory and programs');
+  const { directory } = options;
   const folder = checkDirectory(directory);
   if (process.platform !== 'linux')
     throw new QuorateError(

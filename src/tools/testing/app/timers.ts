@@ -30,6 +30,7 @@ export class VirtualTimer {
   #cancel: Cancel | undefined;
   #release: Cancel | undefined;
   #hasRef = true;
+  // eslint-disable-next-line no-restricted-syntax -- it imitates a timer of Node.js
   #isClosed = false;
 
   constructor(simProcess: SimulatedProcess, ms: number, callback: () => void, args: unknown[] = [], repeats = false) {

@@ -12,6 +12,7 @@ interface RequestHistory {
 }
 
 /** A table instead of a field, because the balancer may be a custom one. */
+// eslint-disable-next-line no-restricted-syntax -- users implement balancers
 const histories = /* @__PURE__ */ sharedWeakMap<object, RequestHistory>('balancer.histories');
 
 export function historyOf(balancer: object): RequestHistory {

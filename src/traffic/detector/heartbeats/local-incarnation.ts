@@ -14,6 +14,7 @@ const MAX_TRACKED_SENDERS = 10_000;
  * How many `Heartbeats` instances have sent messages so far, for each combination of gpid, node and channel. Kept per
  * clock, so that simulations do not affect each other. The real clocks of all copies of this package count as one.
  */
+// eslint-disable-next-line no-restricted-syntax -- users implement clocks
 const incarnationCounts = /* @__PURE__ */ sharedWeakMap<object, Map<string, number>>('incarnationCounts');
 
 /**
