@@ -8,11 +8,11 @@ const portableTransports = 'memory|stream|websocket|worker|channels|cluster-name
 /** The files that may use modules and names of Node.js. All others run anywhere. */
 const nodeFiles = [
   'src/*/*/node{.ts,/**/*.ts}',
-  'src/base/waiting/shutdown.ts',
-  `src/io/transport/!(${portableTransports}){.ts,/**/*.ts}`,
-  'src/io/transport/websocket/node{.ts,/**/*.ts}',
-  'src/io/storage/!(memory){.ts,/**/*.ts}',
-  'src/io/redis/connections.ts',
+  'src/core/waiting/shutdown.ts',
+  `src/transport/!(${portableTransports}){.ts,/**/*.ts}`,
+  'src/transport/websocket/node{.ts,/**/*.ts}',
+  'src/storage/!(memory){.ts,/**/*.ts}',
+  'src/engines/redis/connections.ts',
   'src/traffic/rpc/grpc/**/*.ts',
   'src/services/coordination/{etcd-server/**/*,zookeeper/**/*,nats/dial}.ts',
   'src/services/stream/kafka/codecs.ts',
@@ -29,17 +29,17 @@ const memberFiles = ['src/replication/{raft,zab}/node.ts', 'src/services/primary
  * @type {Record<string, readonly string[]>}
  */
 const packages = {
-  'src/base/config/node/**/*.ts': ['yaml', 'smol-toml', 'node:.*'],
-  'src/base/hashing/*.ts': ['murmurhash3js-revisited'],
-  'src/base/hashing/node.ts': ['node:.*'],
-  'src/base/quorum/analysis/load-yalps.ts': ['yalps'],
-  'src/io/client/https.ts': ['node:.*'], // types only
-  'src/io/driver/emitter.ts': ['eventemitter3'],
-  'src/io/sql/postgres-client.ts': ['postgres'],
-  'src/io/storage/file/descriptors.ts': ['p-retry'],
-  'src/io/transport/stream/*.ts': ['p-retry'],
-  'src/io/transport/websocket/node/*.ts': ['ws', 'node:.*'],
-  'src/io/redis/*.ts': ['ioredis', 'node:.*'],
+  'src/services/config/node/**/*.ts': ['yaml', 'smol-toml', 'node:.*'],
+  'src/hashing/*.ts': ['murmurhash3js-revisited'],
+  'src/hashing/node.ts': ['node:.*'],
+  'src/quorum/analysis/load-yalps.ts': ['yalps'],
+  'src/engines/client/https.ts': ['node:.*'], // types only
+  'src/host/driver/emitter.ts': ['eventemitter3'],
+  'src/engines/sql/postgres-client.ts': ['postgres'],
+  'src/storage/file/descriptors.ts': ['p-retry'],
+  'src/transport/stream/*.ts': ['p-retry'],
+  'src/transport/websocket/node/*.ts': ['ws', 'node:.*'],
+  'src/engines/redis/*.ts': ['ioredis', 'node:.*'],
   'src/services/coordination/requests/tls-fetch.ts': ['node:.*'], // types only
   'src/services/coordination/nats/*.ts': ['@nats-io/[a-z-]+', 'node:.*'],
   'src/services/coordination/zookeeper/*.ts': ['node-zookeeper-client', 'node:.*'],
@@ -53,9 +53,9 @@ const packages = {
 const platformFiles = [
   ...nodeFiles,
   'src/io/{transport,storage}/**/*.ts',
-  'src/io/client/platform-fetch.ts',
-  'src/io/requests/traced.ts',
-  'src/io/sql/url-{security,tls}.ts',
+  'src/engines/client/platform-fetch.ts',
+  'src/host/requests/traced.ts',
+  'src/engines/sql/url-{security,tls}.ts',
   'src/tools/inspect/**/*.ts',
   'src/base/{core/{system,report,temporal-now},waiting/process-hold}.ts',
   'src/services/coordination/requests/{,tls-}fetch.ts',
@@ -72,7 +72,7 @@ const platformNames = [
 ];
 const portable = 'This file runs anywhere, and other platforms do not have this.';
 const anywhere = 'Not below the edges: take a Clock, a random function or another seam, so that a simulation can.';
-const globalFetch = { name: 'fetch', message: 'Use platformFetch of io/client, which avoids HTTP/2.' };
+const globalFetch = { name: 'fetch', message: 'Use platformFetch of engines/client, which avoids HTTP/2.' };
 const wholeMath = { selector: "Identifier[name='Math']:not(MemberExpression > .object)", message: anywhere };
 
 /** @param {string} object @param {string} names */
@@ -84,28 +84,28 @@ const callOf = (names) => `CallExpression${naming('callee', names)}`;
 
 /** The raw forms of what has one home, each with its replacement. */
 const rawForms = [
-  [member('Promise', 'race'), 'withTimeout, waitAtMost or unlessAborted of base/waiting'],
-  [member('AbortSignal', 'any|timeout'), 'linkAbort or withTimeout of base/waiting'],
-  [`${callOf('addEventListener')}[arguments.0.value='abort']`, 'onAbort of base/waiting'],
-  ['CallExpression[callee.name=/^set(Timeout|Interval)$/]', 'pause of base/waiting, or a Clock'],
-  ['ImportDeclaration[source.value=/^node:timers/]', 'pause of base/waiting'],
-  ["CallExpression[callee.property.type='Identifier'][callee.property.name='soon']", 'soon of base/waiting'],
+  [member('Promise', 'race'), 'withTimeout, waitAtMost or unlessAborted of core/waiting'],
+  [member('AbortSignal', 'any|timeout'), 'linkAbort or withTimeout of core/waiting'],
+  [`${callOf('addEventListener')}[arguments.0.value='abort']`, 'onAbort of core/waiting'],
+  ['CallExpression[callee.name=/^set(Timeout|Interval)$/]', 'pause of core/waiting, or a Clock'],
+  ['ImportDeclaration[source.value=/^node:timers/]', 'pause of core/waiting'],
+  ["CallExpression[callee.property.type='Identifier'][callee.property.name='soon']", 'soon of core/waiting'],
   [
     "BinaryExpression[operator='*'] > BinaryExpression[operator='**'][left.value=2][right.type!='Literal']",
-    'backOffMs or doubled of base/waiting',
+    'backOffMs or doubled of core/waiting',
   ],
-  [`CallExpression > ${member('globalThis', 'fetch')}.callee`, 'platformFetch of io/client'],
-  [callOf('queueMicrotask'), 'inMicrotask of base/core'],
-  [callOf('emitWarning'), 'a Reporter of base/core'],
-  [`${callOf('checkOptions')}[arguments.0.value='options']`, 'the types, and checkOptionKeys of base/core'],
-  ['CallExpression[callee.name=/^shared(WeakMap)?$/]', 'an argument, or INTERNALS of base/core'],
-  [`AssignmentExpression[operator='??=']${naming('left', 'clos(ed|ing)|stopping')}`, 'Lifetime of base/waiting'],
-  ['PropertyDefinition[key.name=/^(isClosed|closed)$/][value.value=false]', 'Lifetime of base/waiting'],
-  ["VariableDeclaration[kind='let'] > [id.name=/^(isClosed|closing)$/]", 'Lifetime of base/waiting'],
+  [`CallExpression > ${member('globalThis', 'fetch')}.callee`, 'platformFetch of engines/client'],
+  [callOf('queueMicrotask'), 'inMicrotask of core'],
+  [callOf('emitWarning'), 'a Reporter of core'],
+  [`${callOf('checkOptions')}[arguments.0.value='options']`, 'the types, and checkOptionKeys of core'],
+  ['CallExpression[callee.name=/^shared(WeakMap)?$/]', 'an argument, or INTERNALS of core'],
+  [`AssignmentExpression[operator='??=']${naming('left', 'clos(ed|ing)|stopping')}`, 'Lifetime of core/waiting'],
+  ['PropertyDefinition[key.name=/^(isClosed|closed)$/][value.value=false]', 'Lifetime of core/waiting'],
+  ["VariableDeclaration[kind='let'] > [id.name=/^(isClosed|closing)$/]", 'Lifetime of core/waiting'],
   [`${callOf('setPrototypeOf')}[arguments.0.name='error']`, 'one class for each error'],
   [
     `BinaryExpression${naming('left', 'name')}[right.value=/^(Quorate|Request|Closed|Overloaded|Refused)Error$/]`,
-    'isQuorateError or isErrorClass of base/core',
+    'isQuorateError or isErrorClass of core',
   ],
   ['CallExpression[callee.name=/^(btoa|atob)$/]', 'toBase64 or fromBase64 of Uint8Array'],
   [`${callOf('padStart')}[arguments.0.value=2][callee.object.arguments.0.value=16]`, 'toHex of Uint8Array'],
@@ -114,14 +114,14 @@ const rawForms = [
     "NewExpression[callee.name='Promise'] > * > AssignmentExpression.body[left.type='Identifier']",
     'Promise.withResolvers',
   ],
-  ['ImportExpression:not(TryStatement > .block *)', 'a static import, or a try block with notLoaded of base/core'],
+  ['ImportExpression:not(TryStatement > .block *)', 'a static import, or a try block with notLoaded of core'],
   // For targets before ES2022, TypeScript moves private methods out of their class, where `super` is a syntax error.
   ["MethodDefinition[key.type='PrivateIdentifier'] Super", 'a private field with an arrow function'],
 ].map(([selector, replacement]) => ({ selector, message: `Use ${replacement}.` }));
 const homes = [
-  'src/io/client/platform-fetch.ts',
-  'src/base/waiting/*.ts',
-  'src/base/core/{system,report,histogram,call-listener,copies,machine}.ts',
+  'src/engines/client/platform-fetch.ts',
+  'src/core/waiting/*.ts',
+  'src/core/{system,report,histogram,call-listener,copies,machine}.ts',
   'src/tools/testing/conformance/clock.ts',
 ];
 
@@ -207,10 +207,10 @@ export default defineConfig(
     ignores: memberFiles,
     rules: { 'no-restricted-globals': ['error', globalFetch], ...importsOnly(['node:.*']) },
   },
-  { files: ['src/io/client/platform-fetch.ts'], rules: { 'no-restricted-globals': ['error', ...nodeNames] } },
+  { files: ['src/engines/client/platform-fetch.ts'], rules: { 'no-restricted-globals': ['error', ...nodeNames] } },
   ...Object.entries(packages).map(([files, names]) => ({ files: [files], rules: importsOnly(names) })),
   { files: ['src/replication/state/calls/log-platform.ts'], rules: { 'no-restricted-syntax': ['error', ...rawForms] } },
-  { files: ['src/base/core/error-table.ts'], rules: { 'max-lines-per-function': 'off' } },
+  { files: ['src/core/error-table.ts'], rules: { 'max-lines-per-function': 'off' } },
   {
     files: ['src/services/app/node/open.ts'], // it loads our own engines on demand
     rules: {
@@ -227,7 +227,7 @@ export default defineConfig(
     files: [
       'src/replication/{raft/node,consensus/leader-log/node/node,paxos/*/node,broadcast/causal-broadcast,merge/replica/replica,membership/membership}.ts',
       'src/services/transaction/commit/node.ts',
-      'src/traffic/detector/heartbeats/heartbeats.ts',
+      'src/detector/heartbeats/heartbeats.ts',
     ],
     rules: {
       '@typescript-eslint/no-unsafe-declaration-merging': 'off',

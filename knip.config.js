@@ -28,7 +28,7 @@ export default {
         'test/services/jobs/redis/one-job.ts',
         'test/services/kubernetes/candidate-process.ts',
         'test/services/stream/redis/one-record.ts',
-        'test/{e2e/process/{file-journal-writer,shutdown-program,stopping-member,store-waiter},base/id/{print-gpid,thread-ids},services/{jobs,stream}/kill-process,services/primary-backup/node-process,io/transport/cluster-workers,stress/heartbeats/beating-thread,tools/supervisor/upgrading-agent}.ts',
+        'test/{e2e/process/{file-journal-writer,shutdown-program,stopping-member,store-waiter},id/{print-gpid,thread-ids},services/{jobs,stream}/kill-process,services/primary-backup/node-process,transport/cluster-workers,stress/heartbeats/beating-thread,tools/supervisor/upgrading-agent}.ts',
       ],
       project: [
         'src/**/*.ts',

@@ -58,7 +58,7 @@ export default {
   excludeInternal: true,
   // Hides the members that classes inherit from emitters and from Error.
   excludeExternals: true,
-  externalPattern: ['**/node_modules/**', '**/src/io/driver/emitter.ts'],
+  externalPattern: ['**/node_modules/**', '**/src/host/driver/emitter.ts'],
   disableSources: true,
   // Parts of types that programs never name.
   intentionallyNotExported: [

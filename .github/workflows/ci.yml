@@ -42,7 +42,7 @@ jobs:
       - run: npm ci
       - run: npm pack
       - run: npm run demo
-      - run: npm test test/io/storage
+      - run: npm test test/storage
       - name: Kill, back up and restore with the packed package
         shell: bash
         working-directory: test/e2e/consumers/projects/windows

@@ -14,7 +14,7 @@ import {
   type RaftOutput,
   type RaftRecord,
 } from 'quorate/raft';
-import { EventQueue } from '../../src/base/collections/event-queue.ts';
+import { EventQueue } from '../../src/core/collections/event-queue.ts';
 import { Picture } from './svg.ts';
 
 const MESSAGE_MS = 1;

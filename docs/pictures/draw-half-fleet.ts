@@ -2,12 +2,7 @@
  * Draws `half-fleet.svg`: which part of requests fails while half of a fleet of 100 is dead, by what keeps requests from dead
  * nodes. A seeded run on virtual time. Run: node docs/pictures/draw-half-fleet.ts
  */
-import {
-  DEAD_SECONDS,
-  simulateHalfFleet,
-  type Protection,
-  type Slice,
-} from '../../test/traffic/balancer/layers/half-fleet.ts';
+import { DEAD_SECONDS, simulateHalfFleet, type Protection, type Slice } from '../../test/balancer/layers/half-fleet.ts';
 import { Picture } from './svg.ts';
 
 /** With colors that differ in lightness, too. */

@@ -6,7 +6,7 @@ const layers = Object.entries(families).flatMap(([family, lists]) =>
   lists.map((folders) => folders.map((folder) => `${family}/${folder}`)),
 );
 
-/** @param {string} path @returns {string} such as `replication/raft` */
+/** @param {string} path @returns {string} such as `raft` */
 function folderOf(path) {
   return relative(src, path).split(sep).slice(0, 2).join('/');
 }

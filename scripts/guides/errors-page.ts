@@ -1,6 +1,6 @@
 /** Generates the error codes guide from the error table and its source comments. */
 import { readFileSync } from 'node:fs';
-import { ERRORS, type ErrorCode } from '../../src/base/core/error-table.ts';
+import { ERRORS, type ErrorCode } from '../../src/core/error-table.ts';
 import { httpStatusOf, QuorateError } from '../../src/entries/core.ts';
 import { formatAs } from './format.ts';
 
@@ -17,7 +17,7 @@ description: What each error code means, whether a retry is safe, and what to do
 api: [core]
 ---
 
-<!-- Written by npm run docs:errors. Edit src/base/core/error-table.ts or scripts/guides/errors-page.ts instead. -->
+<!-- Written by npm run docs:errors. Edit src/core/error-table.ts or scripts/guides/errors-page.ts instead. -->
 
 # Error codes
 
@@ -105,7 +105,7 @@ function rowOf([, code, meaning]: RegExpExecArray): unknown[] {
 
 /** Renders the page from the current sources. */
 export async function errorsPage(): Promise<string> {
-  const source = readFileSync(new URL('../../src/base/core/error-table.ts', import.meta.url), 'utf8');
+  const source = readFileSync(new URL('../../src/core/error-table.ts', import.meta.url), 'utf8');
   const kinds = [...source.matchAll(KIND)].map(([, meaning, kind, ...more]) => [kind, meaning, ...more]);
   const parts = [INTRODUCTION + table(['Kind', 'Meaning', 'Duration', 'Fault'], kinds), OUTCOMES];
   const sections = source.split(HEADING);

@@ -4,7 +4,7 @@
  *
  * @module app
  */
-export { stopOnSignals } from '../base/waiting/shutdown.ts';
+export { stopOnSignals } from '../core/waiting/shutdown.ts';
 export type { App, AppSettings, AppStatus, RunningApp } from '../services/app/app.ts';
 export { openApp } from '../services/app/node/open.ts';
 export type { AppOptions, DatabaseAppOptions } from '../services/app/node/options.ts';

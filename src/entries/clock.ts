@@ -14,20 +14,20 @@ export {
   isCausalContext,
   mergeContext,
   newestCount,
-} from '../base/clock/context.ts';
-export type { CausalContext } from '../base/clock/context.ts';
-export { dottedValues, dottedVector, isDottedVersions, mergeDotted, writeDotted } from '../base/clock/dotted.ts';
-export type { DottedVersion, DottedVersions } from '../base/clock/dotted.ts';
+} from '../clock/context.ts';
+export type { CausalContext } from '../clock/context.ts';
+export { dottedValues, dottedVector, isDottedVersions, mergeDotted, writeDotted } from '../clock/dotted.ts';
+export type { DottedVersion, DottedVersions } from '../clock/dotted.ts';
 export {
   compareHybridTimestamps,
   decodeHybridTimestamp,
   encodeHybridTimestamp,
   HybridClock,
   isHybridTimestamp,
-} from '../base/clock/hybrid.ts';
-export type { HybridClockOptions, HybridTimestamp } from '../base/clock/hybrid.ts';
-export { compareLamportTimestamps, LamportClock } from '../base/clock/lamport.ts';
-export type { LamportClockOptions, LamportTimestamp } from '../base/clock/lamport.ts';
+} from '../clock/hybrid.ts';
+export type { HybridClockOptions, HybridTimestamp } from '../clock/hybrid.ts';
+export { compareLamportTimestamps, LamportClock } from '../clock/lamport.ts';
+export type { LamportClockOptions, LamportTimestamp } from '../clock/lamport.ts';
 export {
   compareVectors,
   decodeVector,
@@ -36,6 +36,6 @@ export {
   isVersionVector,
   mergeVectors,
   pruneVector,
-} from '../base/clock/vector.ts';
-export type { CausalOrder, VersionVector } from '../base/clock/vector.ts';
-export { MalformedError } from '../base/core/errors.ts';
+} from '../clock/vector.ts';
+export type { CausalOrder, VersionVector } from '../clock/vector.ts';
+export { MalformedError } from '../core/errors.ts';

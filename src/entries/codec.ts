@@ -4,8 +4,8 @@
  *
  * @module codec
  */
-export type { Codec } from '../base/core/codec.ts';
-export { ByteReader, ByteWriter } from '../base/codec/bytes.ts';
-export { NotEncodableError } from '../base/codec/encode-error.ts';
-export { messagePackCodec, type MessagePackOptions } from '../base/codec/messagepack.ts';
-export { MalformedError } from '../base/core/errors.ts';
+export type { Codec } from '../core/codec.ts';
+export { ByteReader, ByteWriter } from '../core/codec/bytes.ts';
+export { NotEncodableError } from '../core/codec/encode-error.ts';
+export { messagePackCodec, type MessagePackOptions } from '../core/codec/messagepack.ts';
+export { MalformedError } from '../core/errors.ts';

@@ -4,10 +4,10 @@
  *
  * @module config
  */
-export { openConfig } from '../base/config/config.ts';
-export type { Config, ConfigListener, ConfigOptions, ConfigStatus } from '../base/config/config.ts';
-export { ConfigError, type ConfigProblem } from '../base/config/config-error.ts';
-export { Secret, secret } from '../base/config/secret.ts';
-export { sharedSettings, type NumberedSettings, type VersionedSettings } from '../base/config/shared-settings.ts';
-export { defaults } from '../base/config/source.ts';
-export type { ConfigLayer, ConfigSource, ConfigSourceListener, ConfigValues } from '../base/config/source.ts';
+export { openConfig } from '../services/config/config.ts';
+export type { Config, ConfigListener, ConfigOptions, ConfigStatus } from '../services/config/config.ts';
+export { ConfigError, type ConfigProblem } from '../services/config/config-error.ts';
+export { Secret, secret } from '../services/config/secret.ts';
+export { sharedSettings, type NumberedSettings, type VersionedSettings } from '../services/config/shared-settings.ts';
+export { defaults } from '../services/config/source.ts';
+export type { ConfigLayer, ConfigSource, ConfigSourceListener, ConfigValues } from '../services/config/source.ts';

@@ -11,7 +11,7 @@ export type { LockOptions } from '../services/coordination/waits.ts';
 export { Election } from '../services/coordination/recipes/election.ts';
 export type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../services/coordination/engine.ts';
 export { type Entry } from '../services/coordination/entry.ts';
-export { unavailableError } from '../io/client/errors.ts';
+export { unavailableError } from '../engines/client/errors.ts';
 export { conflictError, notHeldError, SessionLostError } from '../services/coordination/errors.ts';
 export { Fence, type Fenced, type FenceState } from '../services/coordination/recipes/fence.ts';
 export type { Grant } from '../services/coordination/recipes/grant.ts';
@@ -57,7 +57,7 @@ export type {
   WatchOptions,
   WriteOptions,
 } from '../services/coordination/store.ts';
-export type { EngineTlsOptions } from '../io/client/tls.ts';
+export type { EngineTlsOptions } from '../engines/client/tls.ts';
 export type { ChangesAfter, StoreChange } from '../services/coordination/watches.ts';
 export type { TaskState } from '../services/coordination/recipes/tasks/record.ts';
 export type { TaskFailure } from '../services/coordination/recipes/tasks/rules.ts';

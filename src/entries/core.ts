@@ -4,11 +4,11 @@
  *
  * @module core
  */
-export { parseAddress, type HostPort } from '../base/core/address.ts';
-export { BaseMachine } from '../base/core/base-machine.ts';
-export { allocateBytes, copyBytes } from '../base/core/bytes.ts';
-export type { Cancel, Clock } from '../base/core/clock.ts';
-export type { Codec } from '../base/core/codec.ts';
+export { parseAddress, type HostPort } from '../core/address.ts';
+export { BaseMachine } from '../core/base-machine.ts';
+export { allocateBytes, copyBytes } from '../core/bytes.ts';
+export type { Cancel, Clock } from '../core/clock.ts';
+export type { Codec } from '../core/codec.ts';
 export {
   ClosedError,
   InvalidOptionError,
@@ -17,8 +17,8 @@ export {
   OverloadedError,
   QuorateError,
   TimeoutError,
-} from '../base/core/errors.ts';
-export type { Outcome, QuorateErrorOptions } from '../base/core/errors.ts';
+} from '../core/errors.ts';
+export type { Outcome, QuorateErrorOptions } from '../core/errors.ts';
 export type {
   CheckpointOptions,
   CheckpointPiece,
@@ -27,29 +27,23 @@ export type {
   ReadOptions,
   ReplayItem,
   ReplayOptions,
-} from '../base/core/journal.ts';
-export { doubling, Histogram, type HistogramStatus } from '../base/core/histogram.ts';
-export type { Key } from '../base/core/key.ts';
-export type { Log, Logger, LogLevel } from '../base/core/log.ts';
-export type { LogOptions, ReportOptions } from '../base/core/report.ts';
-export { httpStatusOf, isFinal, isTemporary, meaningOf, wasNotSent } from '../base/core/error-meaning.ts';
-export type { ErrorCode, ErrorKind, ErrorMeaning } from '../base/core/error-table.ts';
-export { NOTHING, type Decision, type Effects, type Input, type Machine, type Outgoing } from '../base/core/machine.ts';
-export { checkNodeId, isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../base/core/node-id.ts';
-export { reasonOf } from '../base/core/reason.ts';
-export { nextRandom, seededRandom, seedRandom, type RandomState } from '../base/core/random.ts';
-export { drained } from '../base/waiting/drained.ts';
-export { sleepInBackground as pause } from '../base/waiting/sleep.ts';
-export type {
-  SchemaInput,
-  SchemaIssue,
-  SchemaOutput,
-  SchemaResult,
-  StandardSchema,
-} from '../base/core/standard-schema.ts';
-export { systemClock, systemSeed } from '../base/core/system.ts';
-export { readText } from '../base/core/text.ts';
-export { trySend } from '../base/core/transport.ts';
+} from '../core/journal.ts';
+export { doubling, Histogram, type HistogramStatus } from '../core/histogram.ts';
+export type { Key } from '../core/key.ts';
+export type { Log, Logger, LogLevel } from '../core/log.ts';
+export type { LogOptions, ReportOptions } from '../core/report.ts';
+export { httpStatusOf, isFinal, isTemporary, meaningOf, wasNotSent } from '../core/error-meaning.ts';
+export type { ErrorCode, ErrorKind, ErrorMeaning } from '../core/error-table.ts';
+export { NOTHING, type Decision, type Effects, type Input, type Machine, type Outgoing } from '../core/machine.ts';
+export { checkNodeId, isNodeId, MAX_NODE_ID_LENGTH, type NodeId } from '../core/node-id.ts';
+export { reasonOf } from '../core/reason.ts';
+export { nextRandom, seededRandom, seedRandom, type RandomState } from '../core/random.ts';
+export { drained } from '../core/waiting/drained.ts';
+export { sleepInBackground as pause } from '../core/waiting/sleep.ts';
+export type { SchemaInput, SchemaIssue, SchemaOutput, SchemaResult, StandardSchema } from '../core/standard-schema.ts';
+export { systemClock, systemSeed } from '../core/system.ts';
+export { readText } from '../core/text.ts';
+export { trySend } from '../core/transport.ts';
 export type {
   Channel,
   ChannelListener,
@@ -62,6 +56,6 @@ export type {
   PeerStatus,
   Transport,
   TransportStatus,
-} from '../base/core/transport.ts';
-export type { FixedMembers } from '../base/core/members.ts';
-export type { EndpointSource, Members, MemberSource, SourceOptions } from '../traffic/members/member-source.ts';
+} from '../core/transport.ts';
+export type { FixedMembers } from '../core/members.ts';
+export type { EndpointSource, Members, MemberSource, SourceOptions } from '../host/members/member-source.ts';

@@ -4,18 +4,18 @@
  *
  * @module hashing
  */
-export type { ConsistentHash, Nodes, NodesLike, WeightedNode } from '../base/hashing/consistent-hash.ts';
-export { hashKey128, hashKey32, type Key, type KeyHash, type KeyLike } from '../base/hashing/key.ts';
-export { jump } from '../base/hashing/jump.ts';
-export { JumpHash, type JumpHashOptions } from '../base/hashing/jump-hash.ts';
-export { KetamaRing, type KetamaRingOptions, type Md5 } from '../base/hashing/ketama.ts';
-export { NginxRing } from '../base/hashing/nginx.ts';
-export { BoundedLoads, type BoundedLoadsOptions, type Lease } from '../base/hashing/bounded-loads.ts';
-export { AnchorHash, type AnchorHashOptions } from '../base/hashing/anchor.ts';
-export type { BucketState } from '../base/hashing/bucket-hash.ts';
-export { MementoHash, type MementoHashOptions } from '../base/hashing/memento.ts';
-export { Maglev, type MaglevOptions, type MaglevPermutation } from '../base/hashing/maglev.ts';
-export { MultiProbe, type MultiProbeOptions } from '../base/hashing/multi-probe.ts';
-export { RendezvousHash, type RendezvousHashOptions } from '../base/hashing/rendezvous.ts';
-export { HashRing, Ring, type HashRingOptions } from '../base/hashing/ring.ts';
-export { spreadOverZones, type ZoneOf } from '../base/hashing/zones.ts';
+export type { ConsistentHash, Nodes, NodesLike, WeightedNode } from '../hashing/consistent-hash.ts';
+export { hashKey128, hashKey32, type Key, type KeyHash, type KeyLike } from '../hashing/key.ts';
+export { jump } from '../hashing/jump.ts';
+export { JumpHash, type JumpHashOptions } from '../hashing/jump-hash.ts';
+export { KetamaRing, type KetamaRingOptions, type Md5 } from '../hashing/ketama.ts';
+export { NginxRing } from '../hashing/nginx.ts';
+export { BoundedLoads, type BoundedLoadsOptions, type Lease } from '../hashing/bounded-loads.ts';
+export { AnchorHash, type AnchorHashOptions } from '../hashing/anchor.ts';
+export type { BucketState } from '../hashing/bucket-hash.ts';
+export { MementoHash, type MementoHashOptions } from '../hashing/memento.ts';
+export { Maglev, type MaglevOptions, type MaglevPermutation } from '../hashing/maglev.ts';
+export { MultiProbe, type MultiProbeOptions } from '../hashing/multi-probe.ts';
+export { RendezvousHash, type RendezvousHashOptions } from '../hashing/rendezvous.ts';
+export { HashRing, Ring, type HashRingOptions } from '../hashing/ring.ts';
+export { spreadOverZones, type ZoneOf } from '../hashing/zones.ts';

@@ -4,8 +4,8 @@
  *
  * @module health
  */
-export type { Endpoint } from '../traffic/members/endpoint.ts';
-export { allOf, heartbeatHealth, type HealthSource } from '../traffic/health/health-source.ts';
+export type { Endpoint } from '../host/members/endpoint.ts';
+export { allOf, heartbeatHealth, type HealthSource } from '../balancer/health/health-source.ts';
 export { HealthChecks } from '../traffic/health/health-checks.ts';
 export type {
   HealthCheck,
@@ -15,7 +15,7 @@ export type {
   Thresholds,
   ThresholdState,
 } from '../traffic/health/health-checks.ts';
-export { OutlierDetector } from '../traffic/health/outlier-detector.ts';
+export { OutlierDetector } from '../balancer/health/outlier-detector.ts';
 export type {
   EjectionReason,
   FailurePercentageOptions,
@@ -23,7 +23,7 @@ export type {
   OutlierDetectorOptions,
   OutlierStatus,
   SuccessRateOptions,
-} from '../traffic/health/outlier-detector.ts';
+} from '../balancer/health/outlier-detector.ts';
 export { rollingRestart, RollingRestartError } from '../traffic/health/rolling-restart.ts';
 export type {
   RestartActions,

@@ -4,8 +4,8 @@
  *
  * @module id
  */
-export { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid, type WithGpidOrText } from '../base/id/gpid.ts';
-export { canonicalIp } from '../base/id/ip.ts';
-export { compareMessageIds, formatMessageId, messageIds, parseMessageId } from '../base/id/message-id.ts';
-export type { MessageId, MessageIdLike, MessageIds, MessageIdsOptions } from '../base/id/message-id.ts';
-export { MalformedError } from '../base/core/errors.ts';
+export { compareGpids, formatGpid, isRestartOf, parseGpid, type Gpid, type WithGpidOrText } from '../id/gpid.ts';
+export { canonicalIp } from '../id/ip.ts';
+export { compareMessageIds, formatMessageId, messageIds, parseMessageId } from '../id/message-id.ts';
+export type { MessageId, MessageIdLike, MessageIds, MessageIdsOptions } from '../id/message-id.ts';
+export { MalformedError } from '../core/errors.ts';

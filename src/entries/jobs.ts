@@ -30,7 +30,7 @@ export type {
 } from '../services/jobs/schedules/in-store.ts';
 export type { SlotHandler, SlotRun, SlotRunOptions } from '../services/jobs/schedules/slot-runs.ts';
 export type { ScheduleInfo } from '../services/jobs/schedules/record.ts';
-export { FinalError, RetryLaterError } from '../base/waiting/retry-decision.ts';
+export { FinalError, RetryLaterError } from '../core/waiting/retry-decision.ts';
 export type {
   CancelMode,
   ChildOutcome,

@@ -3,7 +3,7 @@
  *
  * @module metrics
  */
-export type { Log, Logger, LogLevel } from '../base/core/log.ts';
+export type { Log, Logger, LogLevel } from '../core/log.ts';
 export { consoleLog, countLines, logEvents, logMetrics } from '../tools/metrics/logs.ts';
 export type { CountedLog } from '../tools/metrics/logs.ts';
 export { appMetrics } from '../tools/metrics/collectors/app.ts';

@@ -5,11 +5,11 @@
  *
  * @module primary-backup
  */
-export type { Position } from '../replication/consensus/joining.ts';
-export { configurationOf } from '../replication/consensus/leader-log/configuration.ts';
-export type { Leadership } from '../replication/consensus/leader-log/node/leadership.ts';
-export { replay, replaySnapshot } from '../replication/consensus/leader-log/state.ts';
-export { NotLeaderError } from '../replication/log/log-errors.ts';
+export type { Position } from '../host/consensus/joining.ts';
+export { configurationOf } from '../raft/leader-log/configuration.ts';
+export type { Leadership } from '../raft/leader-log/node/leadership.ts';
+export { replay, replaySnapshot } from '../raft/leader-log/state.ts';
+export { NotLeaderError } from '../host/log/log-errors.ts';
 export { AsyncPrimaryBackupNode } from '../services/primary-backup/async-node.ts';
 export type { AsyncPrimaryBackupEvents, AsyncPrimaryBackupNodeOptions } from '../services/primary-backup/async-node.ts';
 export { create, PrimaryBackupMachine } from '../services/primary-backup/machine.ts';

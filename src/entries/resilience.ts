@@ -4,7 +4,7 @@
  *
  * @module resilience
  */
-export { isQuorateError, OverloadedError, QuorateError, TimeoutError } from '../base/core/errors.ts';
+export { isQuorateError, OverloadedError, QuorateError, TimeoutError } from '../core/errors.ts';
 export { Degradation } from '../traffic/resilience/availability/degradation.ts';
 export type {
   DegradableFeature,
@@ -20,8 +20,8 @@ export type {
 } from '../traffic/resilience/breaker/circuit-breaker.ts';
 export { Fallback } from '../traffic/resilience/calls/fallback.ts';
 export type { FallbackOptions, FallbackStatus, FallbackTask } from '../traffic/resilience/calls/fallback.ts';
-export { isSafeToRepeat } from '../traffic/resilience/calls/repeating.ts';
-export type { RepeatRules } from '../traffic/resilience/calls/repeating.ts';
+export { isSafeToRepeat } from '../core/calls/repeating.ts';
+export type { RepeatRules } from '../core/calls/repeating.ts';
 export { Retry, type RetryOptions, type RetryStatus } from '../traffic/resilience/calls/retry.ts';
 export { TimeLimit, type TimeLimitOptions, type TimeLimitStatus } from '../traffic/resilience/calls/time-limit.ts';
 export { aimd, gradient2, vegas } from '../traffic/resilience/concurrency/algorithm.ts';
@@ -63,12 +63,12 @@ export type { RateLimiterOptions, RateLimiterStatus } from '../traffic/resilienc
 export type { RateLimitResult, RateLimitState } from '../traffic/resilience/limits/result.ts';
 export { slidingCounter } from '../traffic/resilience/limits/sliding-counter.ts';
 export { slidingLog } from '../traffic/resilience/limits/sliding-log.ts';
-export { RefusedError } from '../traffic/resilience/policy.ts';
-export type { CallOptions, Policy, PolicyKind, RefusalCode, Task, WaitOptions } from '../traffic/resilience/policy.ts';
+export { RefusedError } from '../core/calls/policy.ts';
+export type { CallOptions, Policy, PolicyKind, RefusalCode, Task, WaitOptions } from '../core/calls/policy.ts';
 export { RequestScheduler } from '../traffic/resilience/request-scheduler.ts';
 export type { RequestSchedulerOptions, RequestSchedulerStatus } from '../traffic/resilience/request-scheduler.ts';
-export { RetryBudget, type RetryBudgetOptions } from '../traffic/resilience/retry-budget.ts';
+export { RetryBudget, type RetryBudgetOptions } from '../core/calls/retry-budget.ts';
 export { AdaptiveThrottle } from '../traffic/resilience/throttle.ts';
 export type { AdaptiveThrottleOptions, AdaptiveThrottleStatus } from '../traffic/resilience/throttle.ts';
-export { isOutOfTime, isOwnFault, isSameEverywhere, type Verdict } from '../traffic/resilience/verdict.ts';
+export { isOutOfTime, isOwnFault, isSameEverywhere, type Verdict } from '../core/calls/verdict.ts';
 export { PolicyOrderError, wrap, type WrappedPolicy } from '../traffic/resilience/wrap.ts';

@@ -4,10 +4,10 @@
  *
  * @module rpc
  */
-export { NoNodeError } from '../traffic/balancer/balancer.ts';
-export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../base/core/errors.ts';
-export { DURATIONS_MS } from '../base/core/durations.ts';
-export { RequestError } from '../io/requests/request.ts';
+export { NoNodeError } from '../balancer/balancer.ts';
+export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../core/errors.ts';
+export { DURATIONS_MS } from '../core/durations.ts';
+export { RequestError } from '../host/requests/request.ts';
 export type { AnyBalancer } from '../traffic/rpc/attempts.ts';
 export type { ArrivedCall, CallContext } from '../traffic/rpc/call-context.ts';
 export { rpcClient, type RpcClient, type RpcClientOptions, type RpcClientStatus } from '../traffic/rpc/client.ts';

@@ -3,10 +3,10 @@
  *
  * @module sql
  */
-export { Database } from '../io/sql/database.ts';
-export type { DatabaseOptions, SqlConnection, SqlDialect, TransactionBounds } from '../io/sql/database.ts';
-export { mysqlDatabase, postgresDatabase, sqliteDatabase } from '../io/sql/drivers.ts';
-export type { DatabaseSettings, MysqlPool, PgPool, PostgresPool, SqliteHandle } from '../io/sql/drivers.ts';
-export { connectionOf } from '../io/sql/orm-connection.ts';
-export { affectedRows, type DriverQuery, type Query, type Row } from '../io/sql/query.ts';
-export { templateQuery } from '../io/sql/statement.ts';
+export { Database } from '../engines/sql/database.ts';
+export type { DatabaseOptions, SqlConnection, SqlDialect, TransactionBounds } from '../engines/sql/database.ts';
+export { mysqlDatabase, postgresDatabase, sqliteDatabase } from '../engines/sql/drivers.ts';
+export type { DatabaseSettings, MysqlPool, PgPool, PostgresPool, SqliteHandle } from '../engines/sql/drivers.ts';
+export { connectionOf } from '../engines/sql/orm-connection.ts';
+export { affectedRows, type DriverQuery, type Query, type Row } from '../engines/sql/query.ts';
+export { templateQuery } from '../engines/sql/statement.ts';

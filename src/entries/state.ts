@@ -36,8 +36,8 @@ export type {
   StateDefinition,
   VersionOptions,
 } from '../replication/state/define.ts';
-export type { Key } from '../base/core/key.ts';
-export type { Plain, PlainResults } from '../base/codec/plain-type.ts';
+export type { Key } from '../core/key.ts';
+export type { Plain, PlainResults } from '../core/codec/plain-type.ts';
 export { openReplica, openReplicaOn } from '../replication/state/replica.ts';
 export type {
   LogReplicaOptions,

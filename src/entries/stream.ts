@@ -33,7 +33,7 @@ export type {
   FailedRecord,
   GroupOptions,
 } from '../services/stream/groups/rules.ts';
-export { FinalError } from '../base/waiting/retry-decision.ts';
+export { FinalError } from '../core/waiting/retry-decision.ts';
 
 // Event sourcing.
 export { Aggregate } from '../services/stream/events/aggregate.ts';

@@ -10,7 +10,7 @@ export { Coordinator, openCoordinator } from '../services/transaction/coordinato
 export type { CoordinatorStatus } from '../services/transaction/coordinator/status.ts';
 export type { TracedSaga, TracedStep } from '../services/transaction/coordinator/traced.ts';
 export type { WaitOptions } from '../services/transaction/coordinator/coordinator.ts';
-export { FinalError } from '../base/waiting/retry-decision.ts';
+export { FinalError } from '../core/waiting/retry-decision.ts';
 export { TransactionAbortedError } from '../services/transaction/coordinator/errors.ts';
 export { inDatabase, type DatabaseWork } from '../services/transaction/coordinator/in-database.ts';
 export { TransactionOperator } from '../services/transaction/coordinator/operator.ts';
@@ -59,11 +59,11 @@ export type {
   SendMessage,
 } from '../services/transaction/messages/outbox.ts';
 export type { Relay, RelayOptions, RelayStatus } from '../services/transaction/messages/relay.ts';
-export { Database } from '../io/sql/database.ts';
-export type { DatabaseOptions, SqlConnection, SqlDialect, TransactionBounds } from '../io/sql/database.ts';
-export { mysqlDatabase, postgresDatabase, sqliteDatabase } from '../io/sql/drivers.ts';
-export type { DatabaseSettings, MysqlPool, PgPool, PostgresPool, SqliteHandle } from '../io/sql/drivers.ts';
-export type { DriverQuery, Query, Row } from '../io/sql/query.ts';
+export { Database } from '../engines/sql/database.ts';
+export type { DatabaseOptions, SqlConnection, SqlDialect, TransactionBounds } from '../engines/sql/database.ts';
+export { mysqlDatabase, postgresDatabase, sqliteDatabase } from '../engines/sql/drivers.ts';
+export type { DatabaseSettings, MysqlPool, PgPool, PostgresPool, SqliteHandle } from '../engines/sql/drivers.ts';
+export type { DriverQuery, Query, Row } from '../engines/sql/query.ts';
 export { MemoryTransactionStore, type MemoryTransactionStoreOptions } from '../services/transaction/store/memory.ts';
 export { replicatedTransactions } from '../services/transaction/store/replicated.ts';
 export { transactionState } from '../services/transaction/store/state.ts';

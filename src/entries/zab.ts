@@ -5,10 +5,10 @@
  *
  * @module zab
  */
-export { configurationOf } from '../replication/consensus/leader-log/configuration.ts';
-export type { Leadership } from '../replication/consensus/leader-log/node/leadership.ts';
-export { replay, replaySnapshot } from '../replication/consensus/leader-log/state.ts';
-export { NotLeaderError } from '../replication/log/log-errors.ts';
+export { configurationOf } from '../raft/leader-log/configuration.ts';
+export type { Leadership } from '../raft/leader-log/node/leadership.ts';
+export { replay, replaySnapshot } from '../raft/leader-log/state.ts';
+export { NotLeaderError } from '../host/log/log-errors.ts';
 export { create, ZabMachine, type ZabOutput } from '../replication/zab/machine.ts';
 export { parseMessage } from '../replication/zab/messages.ts';
 export type { Vote, ZabMessage, Zxid } from '../replication/zab/messages.ts';

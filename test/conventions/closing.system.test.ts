@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { processHolds } from '../../src/base/waiting/process-hold.ts';
+import { processHolds } from '../../src/core/waiting/process-hold.ts';
 import { openApp } from '../../src/entries/app.ts';
 import { openAgent } from '../../src/entries/supervisor.ts';
 import { freePorts } from '../e2e/process/free-ports.ts';

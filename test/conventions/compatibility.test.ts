@@ -29,7 +29,7 @@ it('no code is deprecated, or kept for old programs', () => {
   expect(files.filter(({ text }) => /Compatibility:|@deprecated/.test(text)).map(({ file }) => file)).toEqual([]);
 });
 
-it('only `base/waiting` asks whether timers may be lost', () => {
-  const askers = files.filter(({ file, text }) => text.includes('mayLoseTimers') && !file.startsWith('base/waiting/'));
-  expect(askers.map(({ file }) => file)).toEqual(['base/core/system.ts']);
+it('only `core/waiting` asks whether timers may be lost', () => {
+  const askers = files.filter(({ file, text }) => text.includes('mayLoseTimers') && !file.startsWith('core/waiting/'));
+  expect(askers.map(({ file }) => file)).toEqual(['core/system.ts']);
 });

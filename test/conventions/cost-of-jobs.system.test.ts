@@ -3,7 +3,7 @@
  * with the history. With `TEST_BUDGET=thorough`, the history has 100,000 jobs.
  */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../src/core/waiting/index.ts';
 import type { Jobs, JobsOptions, Queue } from '../../src/entries/jobs.ts';
 import { budget } from '../support/budget.ts';
 import { costOfOne, fastClock, growthOf, idleCost } from '../support/cost.ts';

@@ -14,7 +14,7 @@ import { MemoryJournal } from '../../src/entries/storage/memory.ts';
 import { VirtualClock } from '../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
 import { openTcpTransport } from '../../src/entries/transport/tcp.ts';
-import { LocalChannel } from '../../src/io/transport/port.ts';
+import { LocalChannel } from '../../src/transport/port.ts';
 
 type Counters = Record<string, () => number>;
 

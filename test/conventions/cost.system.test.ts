@@ -3,7 +3,7 @@
  * does not grow with the history. With `TEST_BUDGET=thorough`, the history has 100,000 operations.
  */
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../src/core/waiting/index.ts';
 import { Mutex, type CoordinationStore } from '../../src/entries/coordination.ts';
 import { systemClock, type Clock } from '../../src/entries/core.ts';
 import type { Stream } from '../../src/entries/stream.ts';

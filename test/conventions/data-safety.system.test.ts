@@ -3,7 +3,7 @@
  * own.
  */
 import { describe, expect, it } from 'vitest';
-import { runDataLossScenario, protocols, type DataLossScenario } from '../replication/log/lost-commits.ts';
+import { runDataLossScenario, protocols, type DataLossScenario } from '../host/log/lost-commits.ts';
 import { KEY, startSynchronous } from '../services/primary-backup/node-cluster.ts';
 
 describe.each(protocols)('data safety of %s', (_, open) => {

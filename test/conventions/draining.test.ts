@@ -15,8 +15,8 @@ import { memoryStreams } from 'quorate/stream';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryTransactionStore, openCoordinator, Outbox, saga, sqliteDatabase } from 'quorate/transaction';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { FinalError, decideRetry } from '../../src/base/waiting/retry-decision.ts';
-import { addWork, closeAfterDrain, resetWork, resumeWork, setStopping } from '../../src/base/waiting/work.ts';
+import { FinalError, decideRetry } from '../../src/core/waiting/retry-decision.ts';
+import { addWork, closeAfterDrain, resetWork, resumeWork, setStopping } from '../../src/core/waiting/work.ts';
 import { drainApp } from '../../src/services/app/drain.ts';
 
 beforeEach(resetWork);

@@ -4,10 +4,10 @@ import { retrying } from 'quorate/balancer/layers';
 import { Hints } from 'quorate/quorum';
 import { aimd, CircuitBreaker, Retry } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
+import { resolveOptions as resolveSessionOptions } from '../../src/host/sessions/session-options.ts';
 import { createRestartBackoff } from '../../src/tools/supervisor/restarts/restart-backoff.ts';
-import { parseName } from '../../src/traffic/tcp/node/options.ts';
 import { ServerPool } from '../../src/traffic/http/server-pool.ts';
-import { resolveOptions as resolveSessionOptions } from '../../src/replication/sessions/session-options.ts';
+import { parseName } from '../../src/traffic/tcp/node/options.ts';
 
 describe('an explicit option that conflicts with the default of another option', () => {
   it.each(['Retry', 'retrying'])('%s honours a `backoffMs` above the default maximum', async (name) => {

@@ -1,6 +1,6 @@
 import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../src/core/waiting/index.ts';
 import { memoryStore, Tasks } from '../../src/entries/coordination.ts';
 import { FinalError, openSchedule } from '../../src/entries/jobs.ts';
 import { memoryJobs } from '../../src/entries/jobs/embedded.ts';

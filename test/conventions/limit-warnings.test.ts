@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { resetWarnings } from '../../src/base/core/report.ts';
+import { resetWarnings } from '../../src/core/report.ts';
 import { RateLimiter } from '../../src/entries/resilience.ts';
 import { openMemoryProjection, Projection } from '../../src/entries/stream.ts';
 import { World } from '../services/stream/world.ts';

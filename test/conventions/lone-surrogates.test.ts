@@ -6,7 +6,7 @@ import { openRequests, RequestError } from '../../src/entries/host.ts';
 import { defineState, map } from '../../src/entries/state.ts';
 import { openTestState } from '../../src/entries/state/testing.ts';
 import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
-import { checkMember } from '../../src/io/driver/members.ts';
+import { checkMember } from '../../src/host/driver/members.ts';
 import { checkMetadata } from '../../src/replication/membership/member.ts';
 import { checkSettlement } from '../../src/services/transaction/commit/settlements.ts';
 

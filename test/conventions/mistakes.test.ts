@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from 'quorate/core';
-import { resetWarnings } from '../../src/base/core/report.ts';
+import { resetWarnings } from '../../src/core/report.ts';
 import { catchWarnings } from '../support/warnings.ts';
 import type { Mistake, Mistakes } from './mistake.ts';
 

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, vi } from 'vitest';
-import { reasonOf } from '../../src/base/core/reason.ts';
+import { reasonOf } from '../../src/core/reason.ts';
 import { systemClock, type Clock } from '../../src/entries/core.ts';
 import { catchWarnings, type Warning } from '../support/warnings.ts';
-import { loadTables } from './tables.ts';
 import type { Row, RowFixture } from './table.ts';
+import { loadTables } from './tables.ts';
 
 type Handle = { close(): unknown } & Partial<AsyncDisposable & Disposable>;
 

@@ -1,11 +1,11 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { processHolds } from '../../src/base/waiting/process-hold.ts';
+import { processHolds } from '../../src/core/waiting/process-hold.ts';
 import { systemClock, type Clock } from '../../src/entries/core.ts';
 import { VirtualClock } from '../../src/tools/testing/virtual-clock.ts';
 import { nextTurn } from '../support/next-turn.ts';
-import type { WaitCheck } from './table.ts';
 import { isHandle, createFixture, type ExportFactory, createWith, collectErrorSinks, allRows } from './rules-setup.ts';
+import type { WaitCheck } from './table.ts';
 
 function testFactory(make: ExportFactory, securityOptions: readonly string[]): void {
   for (const name of securityOptions) {

@@ -1,4 +1,4 @@
-import { unlessAborted } from '../../src/base/waiting/index.ts';
+import { unlessAborted } from '../../src/core/waiting/index.ts';
 import type { CoordinationStore } from '../../src/entries/coordination.ts';
 import { ClosedError, type Clock } from '../../src/entries/core.ts';
 import { Owners } from '../services/coordination/owners.ts';

@@ -1,5 +1,5 @@
-export { NOTHING } from '../../src/base/core/machine.ts';
-export { ClosedError, QuorateError, TimeoutError } from '../../src/base/core/errors.ts';
+export { NOTHING } from '../../src/core/machine.ts';
+export { ClosedError, QuorateError, TimeoutError } from '../../src/core/errors.ts';
 export { openApp } from '../../src/entries/app.ts';
 export { RoundRobin } from '../../src/entries/balancer.ts';
 export { ConnectionLimits } from '../../src/entries/balancer/layers.ts';
@@ -25,7 +25,7 @@ export * as http from '../../src/entries/http.ts';
 export * as replicas from '../../src/entries/replicas.ts';
 export * as config from '../../src/entries/config.ts';
 export { isBareType, isNoInput, isNoOutput } from '../../src/traffic/rpc/contract.ts';
-export { systemClock } from '../../src/base/core/system.ts';
-export { holdProcess, processHolds } from '../../src/base/waiting/process-hold.ts';
+export { systemClock } from '../../src/core/system.ts';
+export { holdProcess, processHolds } from '../../src/core/waiting/process-hold.ts';
 export { Heartbeats } from '../../src/entries/detector/heartbeats.ts';
 export { MemoryNetwork } from '../../src/entries/transport/memory.ts';

@@ -2,8 +2,8 @@
 import { seededRandom } from 'quorate/core';
 import type { VirtualClock } from 'quorate/testing';
 import type { CustomTransport } from 'quorate/transport/custom';
-import { checkCustomOptions } from '../../src/io/transport/custom/options.ts';
-import { CustomNode } from '../../src/io/transport/custom/transport.ts';
+import { checkCustomOptions } from '../../src/transport/custom/options.ts';
+import { CustomNode } from '../../src/transport/custom/transport.ts';
 
 export interface NetworkConditions {
   /** The bandwidth of each direction of a link. */

@@ -1,18 +1,16 @@
-import { clockMutants } from '../base/clock/mutants.ts';
-import { hashingMutants } from '../base/hashing/mutants.ts';
-import { quorumMutants } from '../base/quorum/mutants.ts';
-import { storageMutants } from '../io/storage/mutants.ts';
-import type { Mutant } from './mutants.ts';
-import { hostMutants } from '../replication/log/mutants.ts';
-import { multiPaxosMutants } from '../replication/paxos/multi-paxos/mutants.ts';
-import { registerMutants } from '../replication/paxos/register/mutants.ts';
-import { paxosMutants } from '../replication/paxos/single-decree/mutants.ts';
-import { lineMutants } from '../replication/raft/line-mutants.ts';
-import { raftMutants } from '../replication/raft/mutants.ts';
-import { nodeMutants } from '../replication/raft/node-mutants.ts';
-import { overlapMutants } from '../replication/raft/overlap-mutants.ts';
-import { tooLargeMutants } from '../replication/raft/too-large-mutants.ts';
-import { clientSessionMutants } from '../replication/sessions/mutants.ts';
+import { clockMutants } from '../clock/mutants.ts';
+import { hashingMutants } from '../hashing/mutants.ts';
+import { hostMutants } from '../host/log/mutants.ts';
+import { clientSessionMutants } from '../host/sessions/mutants.ts';
+import { multiPaxosMutants } from '../paxos/multi-paxos/mutants.ts';
+import { registerMutants } from '../paxos/register/mutants.ts';
+import { paxosMutants } from '../paxos/single-decree/mutants.ts';
+import { quorumMutants } from '../quorum/mutants.ts';
+import { lineMutants } from '../raft/line-mutants.ts';
+import { raftMutants } from '../raft/mutants.ts';
+import { nodeMutants } from '../raft/node-mutants.ts';
+import { overlapMutants } from '../raft/overlap-mutants.ts';
+import { tooLargeMutants } from '../raft/too-large-mutants.ts';
 import { zabMutants } from '../replication/zab/mutants.ts';
 import { coordinationMutants } from '../services/coordination/mutants.ts';
 import { primaryBackupMutants } from '../services/primary-backup/mutants.ts';
@@ -21,8 +19,10 @@ import { branchesMutants } from '../services/transaction/branches-mutants.ts';
 import { commitMutants } from '../services/transaction/commit/mutants.ts';
 import { messagesMutants } from '../services/transaction/messages/mutants.ts';
 import { paxosCommitMutants } from '../services/transaction/paxos-commit/mutants.ts';
+import { storageMutants } from '../storage/mutants.ts';
 import { httpMutants } from '../traffic/http/mutants.ts';
 import { servingMutants } from '../traffic/http/serving-mutants.ts';
+import type { Mutant } from './mutants.ts';
 
 /** The stored mutants, by primitive. */
 export const allMutants: Readonly<Record<string, readonly Mutant[]>> = {

@@ -1,6 +1,6 @@
 /** Meters that count a server's work. Counts are exact on a busy machine, where timings are not. */
 import { createConnection, type RowDataPacket } from 'mysql2/promise';
-import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../src/core/waiting/index.ts';
 import { systemClock, type Clock } from '../../src/entries/core.ts';
 import { startEtcd } from './servers/etcd.ts';
 import { startMariadb } from './servers/mariadb.ts';

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { beforeEach, expect, type TestContext } from 'vitest';
-import { seededRandom, streamOf } from '../../src/base/core/random.ts';
-import { resetWarnings } from '../../src/base/core/report.ts';
+import { seededRandom, streamOf } from '../../src/core/random.ts';
+import { resetWarnings } from '../../src/core/report.ts';
 import { budget, FIRST_SEED } from './budget.ts';
 import { requireNoBusyLoop, watchEventLoop } from './busy-loops.ts';
 import { cancelLeftoverTimers } from './leftover-timers.ts';

@@ -2,7 +2,7 @@
  * Test files share workers. An object that one file leaves open would keep running on the real clock, and could warn
  * during another file's test. So its timers are cancelled when its file ends.
  */
-import { systemClock } from '../../src/base/core/system.ts';
+import { systemClock } from '../../src/core/system.ts';
 
 const pending = new Set<() => void>();
 const { after } = systemClock;

@@ -24,10 +24,10 @@ export function plant(mutant: Mutant): string {
   const real = new URL('src/', root);
   const copy = new URL('src/', folderOf(mutant));
   removeMutant(mutant);
-  const shared = new URL('base/core', real);
-  const isShared = !mutant.file.startsWith('base/core/');
+  const shared = new URL('core', real);
+  const isShared = !mutant.file.startsWith('core/');
   cpSync(real, copy, { recursive: true, filter: (path) => !isShared || path !== fileURLToPath(shared) });
-  if (isShared) symlinkSync(shared, new URL('base/core', copy));
+  if (isShared) symlinkSync(shared, new URL('core', copy));
   plantIn(fileURLToPath(folderOf(mutant)), mutant);
   return fileURLToPath(copy);
 }

@@ -1,4 +1,4 @@
-import { sleepInBackground } from '../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../src/core/waiting/index.ts';
 import { systemClock } from '../../src/entries/core.ts';
 import { nextTurn } from './next-turn.ts';
 

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { expect, it, vi } from 'vitest';
-import { systemClock } from '../../src/base/core/system.ts';
+import { systemClock } from '../../src/core/system.ts';
 import { VirtualClock } from '../../src/entries/testing.ts';
 import { MAX_EVENTS_PER_INSTANT, requireNoBusyLoop } from '../support/busy-loops.ts';
 import { cancelLeftoverTimers } from '../support/leftover-timers.ts';

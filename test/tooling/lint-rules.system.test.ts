@@ -39,50 +39,39 @@ describe('lint rules for determinism', () => {
     ["import { readFileSync } from 'fs';\nexport const text: string = readFileSync('a', 'utf8');", imports],
     ["export const os: unknown = await import('node:os');", syntax],
   ])('rejects %j in state machines, policies and the core', async (code, rule) => {
-    for (const file of [
-      'src/replication/raft/machine.ts',
-      'src/base/quorum/majority.ts',
-      'src/base/core/options.ts',
-      'src/base/id/gpid.ts',
-    ])
+    for (const file of ['src/raft/machine.ts', 'src/quorum/majority.ts', 'src/core/options.ts', 'src/id/gpid.ts'])
       expect(await rulesBrokenBy(file, code)).toContain(rule);
   });
 
   it('allows Date, performance and Math.random in platform adapters', async () => {
     const code = 'export const n: number = Date.now() + performance.now() + Math.random();';
-    for (const file of [
-      'io/transport/tcp',
-      'io/storage/file',
-      'tools/inspect/page',
-      'base/id/node',
-      'base/core/system',
-    ])
+    for (const file of ['transport/tcp', 'storage/file', 'tools/inspect/page', 'id/node', 'core/system'])
       expect(await rulesBrokenBy(`src/${file}.ts`, code)).toEqual([]);
   });
 
   it('rejects Node.js globals in portable adapters', async () => {
     for (const file of [
-      'io/transport/memory',
-      'io/transport/memory/node',
-      'io/transport/stream/node',
-      'io/transport/worker/connection',
-      'io/transport/port',
-      'io/storage/memory',
-      'base/core/system',
+      'transport/memory',
+      'transport/memory/node',
+      'transport/stream/node',
+      'transport/worker/connection',
+      'transport/port',
+      'storage/memory',
+      'core/system',
     ])
       for (const code of ['Buffer.alloc(1);', 'setImmediate(() => {});', 'export const pid: number = process.pid;'])
         expect(await rulesBrokenBy(`src/${file}.ts`, code)).toEqual([globals]);
-    expect(await rulesBrokenBy('src/io/storage/file/segment.ts', 'Buffer.alloc(process.pid);')).toEqual([]);
+    expect(await rulesBrokenBy('src/storage/file/segment.ts', 'Buffer.alloc(process.pid);')).toEqual([]);
   });
 
   it('allows deterministic Math functions, and a parameter named `random`', async () => {
     const code = 'export function f(random: () => number): number {\n  return Math.max(random(), Math.PI);\n}';
-    expect(await rulesBrokenBy('src/replication/raft/machine.ts', code)).toEqual([]);
+    expect(await rulesBrokenBy('src/raft/machine.ts', code)).toEqual([]);
   });
 });
 
 describe('lint rules for built-in functions', () => {
-  const file = 'src/base/codec/bytes.ts';
+  const file = 'src/core/codec/bytes.ts';
 
   it.each([
     "btoa('a');",
@@ -101,22 +90,22 @@ describe('lint rules for built-in functions', () => {
 
 describe('lint rules for import direction', () => {
   it.each([
-    ['base/core/options.ts', '../id/gpid.ts'],
-    ['base/quorum/tally.ts', '../codec/bytes.ts'],
-    ['io/driver/driver.ts', '../../replication/raft/node.ts'],
-    ['io/transport/tcp/frames.ts', '../../requests/request.ts'],
-    ['replication/raft/machine.ts', '../paxos/ballot.ts'],
-    ['replication/raft/machine.ts', '../../tools/testing/virtual-clock.ts'],
-    ['replication/raft/machine.ts', '../../entries/core.ts'],
-    ['traffic/detector/phi.ts', '../balancer/balancer.ts'],
-    ['traffic/unlisted/any.ts', '../../base/core/errors.ts'],
+    ['core/options.ts', '../id/gpid.ts'],
+    ['quorum/tally.ts', '../codec/bytes.ts'],
+    ['host/driver/driver.ts', '../../raft/node.ts'],
+    ['transport/tcp/frames.ts', '../../requests/request.ts'],
+    ['raft/machine.ts', '../paxos/ballot.ts'],
+    ['raft/machine.ts', '../../tools/testing/virtual-clock.ts'],
+    ['raft/machine.ts', '../../entries/core.ts'],
+    ['detector/phi.ts', '../balancer/balancer.ts'],
+    ['traffic/unlisted/any.ts', '../../core/errors.ts'],
   ])('forbids %s from importing %s', async (file, from) => {
     for (const code of [`export * from '${from}';`, `import type { T } from '${from}';\nexport type U = T;`])
       expect(await rulesBrokenBy(`src/${file}`, code)).toEqual(['quorate/imports-point-down']);
   });
 
   it.each([
-    ['src/replication/raft/machine.ts', 'quorate/core'],
+    ['src/raft/machine.ts', 'quorate/core'],
     ['examples/replicated-kv/main.ts', '../../src/entries/raft.ts'],
     ['bench/suites/raft-core.ts', '../../src/entries/raft.ts'],
   ])('forbids %s from importing %s', async (file, from) => {
@@ -124,13 +113,13 @@ describe('lint rules for import direction', () => {
   });
 
   it.each([
-    ['src/base/quorum/tally.ts', '../core/errors.ts'],
-    ['src/io/transport/tcp/frames.ts', '../links.ts'],
-    ['src/replication/raft/node.ts', '../log/log-host.ts'],
-    ['src/replication/raft/node.ts', '../../io/storage/memory.ts'],
-    ['src/entries/raft.ts', '../replication/raft/node.ts'],
+    ['src/quorum/tally.ts', '../core/errors.ts'],
+    ['src/transport/tcp/frames.ts', '../links.ts'],
+    ['src/raft/node.ts', '../log/log-host.ts'],
+    ['src/raft/node.ts', '../../storage/memory.ts'],
+    ['src/entries/raft.ts', '../raft/node.ts'],
     ['examples/replicated-kv/main.ts', 'quorate/transport/tcp'],
-    ['test/replication/raft/machine.test.ts', '../../../src/replication/raft/machine.ts'],
+    ['test/raft/machine.test.ts', '../../../src/raft/machine.ts'],
   ])('allows %s to import %s', async (file, from) => {
     expect(await rulesBrokenBy(file, `export * from '${from}';`)).toEqual([]);
   });
@@ -152,8 +141,8 @@ describe('lint rules for APIs that have a project wrapper', () => {
     "export const isRefusal: boolean = error.name === 'RequestError';",
     'Object.setPrototypeOf(error, null);',
   ])('rejects %j even in a platform adapter', async (code) => {
-    expect(await rulesBrokenBy('src/io/transport/tcp/connector.ts', code)).toEqual([syntax]);
-    expect(await rulesBrokenBy('src/base/waiting/shutdown.ts', code)).toEqual([]);
+    expect(await rulesBrokenBy('src/transport/tcp/connector.ts', code)).toEqual([syntax]);
+    expect(await rulesBrokenBy('src/core/waiting/shutdown.ts', code)).toEqual([]);
   });
 
   it.each([
@@ -163,11 +152,11 @@ describe('lint rules for APIs that have a project wrapper', () => {
   ])('allows %j only in platform-fetch.ts', async (code, rule) => {
     for (const file of ['tools/supervisor/agent/archive', 'traffic/http/redirects', 'traffic/rpc/http/client'])
       expect(await rulesBrokenBy(`src/${file}.ts`, code)).toContain(rule);
-    expect(await rulesBrokenBy('src/io/client/platform-fetch.ts', code)).toEqual([]);
+    expect(await rulesBrokenBy('src/engines/client/platform-fetch.ts', code)).toEqual([]);
   });
 
   it('allows `2 ** n` in a constant size', async () => {
-    expect(await rulesBrokenBy('src/io/storage/memory.ts', 'export const bytes: number = 4 * 2 ** 20;')).toEqual([]);
+    expect(await rulesBrokenBy('src/storage/memory.ts', 'export const bytes: number = 4 * 2 ** 20;')).toEqual([]);
   });
 });
 
@@ -175,42 +164,33 @@ describe('lint rules for package imports', () => {
   it.each([
     [
       'p-retry',
-      'src/io/transport/stream/dial.ts',
-      ['src/io/transport/tcp/dial.ts', 'src/io/driver/driver.ts', 'src/replication/raft/node.ts'],
+      'src/transport/stream/dial.ts',
+      ['src/transport/tcp/dial.ts', 'src/host/driver/driver.ts', 'src/raft/node.ts'],
     ],
     [
       'ws',
-      'src/io/transport/websocket/node/connector.ts',
-      ['src/io/transport/websocket.ts', 'src/io/transport/tcp/connector.ts'],
+      'src/transport/websocket/node/connector.ts',
+      ['src/transport/websocket.ts', 'src/transport/tcp/connector.ts'],
     ],
-    ['yalps', 'src/base/quorum/analysis/load-yalps.ts', ['src/base/quorum/tally.ts']],
+    ['yalps', 'src/quorum/analysis/load-yalps.ts', ['src/quorum/tally.ts']],
     [
       'eventemitter3',
-      'src/io/driver/emitter.ts',
-      [
-        'src/replication/raft/node.ts',
-        'src/replication/raft/machine.ts',
-        'src/io/transport/tcp.ts',
-        'src/base/core/machine.ts',
-      ],
+      'src/host/driver/emitter.ts',
+      ['src/raft/node.ts', 'src/raft/machine.ts', 'src/transport/tcp.ts', 'src/core/machine.ts'],
     ],
     ['croner', 'src/services/jobs/schedules/timing.ts', ['src/services/jobs/schedules/loop.ts']],
-    ['murmurhash3js-revisited', 'src/base/hashing/key.ts', ['src/traffic/balancer/maglev.ts', 'src/base/id/gpid.ts']],
+    ['murmurhash3js-revisited', 'src/hashing/key.ts', ['src/balancer/maglev.ts', 'src/id/gpid.ts']],
     [
       'node:fs',
-      'src/io/storage/file.ts',
-      ['src/io/storage/memory.ts', 'src/io/transport/memory.ts', 'src/io/driver/driver.ts'],
+      'src/storage/file.ts',
+      ['src/storage/memory.ts', 'src/transport/memory.ts', 'src/host/driver/driver.ts'],
     ],
-    ['node:net', 'src/io/transport/tcp/dial.ts', ['src/io/transport/stream/dial.ts', 'src/io/transport/memory.ts']],
-    ['node:fs', 'src/base/id/node.ts', ['src/base/id/gpid.ts', 'src/tools/testing/disk.ts', 'src/base/core/system.ts']],
-    ['node:crypto', 'src/base/hashing/node.ts', ['src/base/hashing/ketama.ts', 'src/base/hashing/sharding/epoch.ts']],
-    [
-      'node:crypto',
-      'src/traffic/balancer/node.ts',
-      ['src/traffic/balancer/members.ts', 'src/traffic/balancer/layers/retry.ts'],
-    ],
+    ['node:net', 'src/transport/tcp/dial.ts', ['src/transport/stream/dial.ts', 'src/transport/memory.ts']],
+    ['node:fs', 'src/id/node.ts', ['src/id/gpid.ts', 'src/tools/testing/disk.ts', 'src/core/system.ts']],
+    ['node:crypto', 'src/hashing/node.ts', ['src/hashing/ketama.ts', 'src/hashing/sharding/epoch.ts']],
+    ['node:crypto', 'src/balancer/node.ts', ['src/balancer/members.ts', 'src/balancer/layers/retry.ts']],
     ['node:http', 'src/traffic/health/node/http-check.ts', ['src/traffic/health/health-checks.ts']],
-    ['lodash', 'test/any.test.ts', ['src/io/storage/file.ts', 'src/tools/inspect/page.ts']],
+    ['lodash', 'test/any.test.ts', ['src/storage/file.ts', 'src/tools/inspect/page.ts']],
   ])('allows importing %s only in its designated files', async (name, allowed, refused) => {
     const code = `export * from '${name}';`;
     expect(await rulesBrokenBy(allowed, code)).toEqual([]);
@@ -227,12 +207,12 @@ describe('lint rules for tests', () => {
     ['await new Promise((resolve) => setTimeout(resolve, 100));', globals],
     ["import { setTimeout as sleep } from 'node:timers/promises';\nawait sleep(5);", imports],
   ])('rejects %j in a test file', async (code, rule) => {
-    expect(await rulesBrokenBy('test/replication/raft/any.test.ts', code)).toEqual([rule]);
+    expect(await rulesBrokenBy('test/raft/any.test.ts', code)).toEqual([rule]);
   });
 
   it('allows it.each and Date.now in a test file', async () => {
     const code = "it.each([1])('a', () => {});\nexport const at: number = Date.now();";
-    expect(await rulesBrokenBy('test/replication/raft/any.test.ts', code)).toEqual([]);
+    expect(await rulesBrokenBy('test/raft/any.test.ts', code)).toEqual([]);
   });
 });
 
@@ -241,17 +221,15 @@ describe('style', () => {
 
   it('limits the length of functions and files in src', async () => {
     const long = (n: number): string => `export function f(): void {\n${lines(n)}}`;
-    expect(await rulesBrokenBy('src/replication/raft/a.ts', long(68))).not.toContain('max-lines-per-function');
-    expect(await rulesBrokenBy('src/replication/raft/a.ts', long(69))).toContain('max-lines-per-function');
-    expect(await rulesBrokenBy('src/replication/raft/a.ts', lines(800).trimEnd())).not.toContain('max-lines');
-    expect(await rulesBrokenBy('src/replication/raft/a.ts', lines(801).trimEnd())).toContain('max-lines');
+    expect(await rulesBrokenBy('src/raft/a.ts', long(68))).not.toContain('max-lines-per-function');
+    expect(await rulesBrokenBy('src/raft/a.ts', long(69))).toContain('max-lines-per-function');
+    expect(await rulesBrokenBy('src/raft/a.ts', lines(800).trimEnd())).not.toContain('max-lines');
+    expect(await rulesBrokenBy('src/raft/a.ts', lines(801).trimEnd())).toContain('max-lines');
   });
 
   it('requires return types on exported functions', async () => {
     const rule = '@typescript-eslint/explicit-module-boundary-types';
-    expect(await rulesBrokenBy('src/replication/raft/a.ts', 'export function f() {\n  return 1;\n}')).toEqual([rule]);
-    expect(await rulesBrokenBy('src/replication/raft/a.ts', 'export function f(): number {\n  return 1;\n}')).toEqual(
-      [],
-    );
+    expect(await rulesBrokenBy('src/raft/a.ts', 'export function f() {\n  return 1;\n}')).toEqual([rule]);
+    expect(await rulesBrokenBy('src/raft/a.ts', 'export function f(): number {\n  return 1;\n}')).toEqual([]);
   });
 });

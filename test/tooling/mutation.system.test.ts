@@ -22,8 +22,8 @@ it('`changedSince` lists edited lines and untracked files, but no deleted lines'
 });
 
 it.each([
-  ['src/replication/raft/election.ts:1-9', 'test/replication/raft'],
-  ['src/replication/raft/new-folder/file.ts', 'test/replication/raft'],
+  ['src/raft/election.ts:1-9', 'test/raft'],
+  ['src/raft/new-folder/file.ts', 'test/raft'],
 ])('`nearbyFolder` maps the source path %s to the test folder %s', (target, folder) => {
   expect(nearbyFolder(target, ['quick'])).toBe(folder);
 });

@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { sleep } from '../../src/base/waiting/index.ts';
+import { sleep } from '../../src/core/waiting/index.ts';
 import { Jobs, type Queue } from '../../src/entries/jobs.ts';
 import { memoryJobs } from '../../src/entries/jobs/embedded.ts';
 import { VirtualClock } from '../../src/entries/testing.ts';

@@ -3,7 +3,7 @@
  *
  * @module balancer/node
  */
-export { hmacSigner, type HmacSignerOptions } from '../../traffic/balancer/node.ts';
+export { hmacSigner, type HmacSignerOptions } from '../../balancer/node.ts';
 export type { TcpProxyOptions, TcpServer } from '../../traffic/tcp/node/options.ts';
 export { tcpProxy, type TcpDrainOptions, type TcpProxy } from '../../traffic/tcp/node/tcp-proxy.ts';
 export type { FixedServers, HttpChecks, HttpServer, ServersOptions } from '../../traffic/http/server-options.ts';

@@ -14,4 +14,4 @@ export { parseMessage } from '../../replication/broadcast/messages.ts';
 export type { BroadcastMessage } from '../../replication/broadcast/messages.ts';
 export { initialState } from '../../replication/broadcast/state.ts';
 export type { BroadcastCommand, BroadcastOutput, BroadcastState } from '../../replication/broadcast/state.ts';
-export type { Transport } from '../../base/core/transport.ts';
+export type { Transport } from '../../core/transport.ts';

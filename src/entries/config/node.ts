@@ -3,6 +3,6 @@
  *
  * @module config/node
  */
-export { environment, type EnvironmentOptions, type VariablesOptions } from '../../base/config/node/variables.ts';
-export { file, type ConfigFormat, type FileOptions } from '../../base/config/node/file.ts';
-export { flags } from '../../base/config/node/flags.ts';
+export { environment, type EnvironmentOptions, type VariablesOptions } from '../../services/config/node/variables.ts';
+export { file, type ConfigFormat, type FileOptions } from '../../services/config/node/file.ts';
+export { flags } from '../../services/config/node/flags.ts';

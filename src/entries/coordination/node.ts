@@ -6,4 +6,4 @@
  */
 export { connectStore, openStore } from '../../services/coordination/node/member.ts';
 export type { ConnectedStore, ConnectStoreOptions, OpenStoreOptions } from '../../services/coordination/node/member.ts';
-export { stopOnSignals } from '../../base/waiting/shutdown.ts';
+export { stopOnSignals } from '../../core/waiting/shutdown.ts';

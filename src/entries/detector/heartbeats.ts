@@ -14,21 +14,13 @@ export type {
   PeerSuspected,
   PeerTrusted,
   SuspicionReason,
-} from '../../traffic/detector/heartbeats/commands.ts';
-export { Heartbeats } from '../../traffic/detector/heartbeats/heartbeats.ts';
-export type {
-  HeartbeatsEvents,
-  HeartbeatsOptions,
-  HeartbeatsStatus,
-} from '../../traffic/detector/heartbeats/heartbeats.ts';
-export { create, HeartbeatMachine } from '../../traffic/detector/heartbeats/machine.ts';
-export {
-  MAX_METADATA_CHARACTERS,
-  MAX_METADATA_ENTRIES,
-  parseMessage,
-} from '../../traffic/detector/heartbeats/messages.ts';
-export type { Heartbeat, HeartbeatMessage, HeartbeatMetadata } from '../../traffic/detector/heartbeats/messages.ts';
-export type { HeartbeatLinkStatus, HeartbeatOptions } from '../../traffic/detector/heartbeats/options.ts';
-export { initialState } from '../../traffic/detector/heartbeats/state.ts';
-export type { HeartbeatCounters, HeartbeatState, PeerCondition } from '../../traffic/detector/heartbeats/state.ts';
-export type { HeartbeatPeer } from '../../traffic/detector/heartbeats/peer.ts';
+} from '../../detector/heartbeats/commands.ts';
+export { Heartbeats } from '../../detector/heartbeats/heartbeats.ts';
+export type { HeartbeatsEvents, HeartbeatsOptions, HeartbeatsStatus } from '../../detector/heartbeats/heartbeats.ts';
+export { create, HeartbeatMachine } from '../../detector/heartbeats/machine.ts';
+export { MAX_METADATA_CHARACTERS, MAX_METADATA_ENTRIES, parseMessage } from '../../detector/heartbeats/messages.ts';
+export type { Heartbeat, HeartbeatMessage, HeartbeatMetadata } from '../../detector/heartbeats/messages.ts';
+export type { HeartbeatLinkStatus, HeartbeatOptions } from '../../detector/heartbeats/options.ts';
+export { initialState } from '../../detector/heartbeats/state.ts';
+export type { HeartbeatCounters, HeartbeatState, PeerCondition } from '../../detector/heartbeats/state.ts';
+export type { HeartbeatPeer } from '../../detector/heartbeats/peer.ts';

@@ -4,4 +4,4 @@
  *
  * @module hashing/node
  */
-export { md5, ketamaRing } from '../../base/hashing/node.ts';
+export { md5, ketamaRing } from '../../hashing/node.ts';

@@ -4,16 +4,16 @@
  *
  * @module hashing/sharding
  */
-export { ShardMap, type HashShardMapOptions, type Shard } from '../../base/hashing/sharding/shard-map.ts';
-export type { KeyRange } from '../../base/hashing/sharding/partition.ts';
-export type { HashShardMapJson, RangeShardMapJson, ShardMapJson } from '../../base/hashing/sharding/shard-map-json.ts';
-export { checkEpoch, EpochMismatchError, newerMap } from '../../base/hashing/sharding/epoch.ts';
-export type { Move } from '../../base/hashing/sharding/move.ts';
+export { ShardMap, type HashShardMapOptions, type Shard } from '../../hashing/sharding/shard-map.ts';
+export type { KeyRange } from '../../hashing/sharding/partition.ts';
+export type { HashShardMapJson, RangeShardMapJson, ShardMapJson } from '../../hashing/sharding/shard-map-json.ts';
+export { checkEpoch, EpochMismatchError, newerMap } from '../../hashing/sharding/epoch.ts';
+export type { Move } from '../../hashing/sharding/move.ts';
 export {
   planMoves,
   rebalance,
   type PlanMovesOptions,
   type RebalanceOptions,
-} from '../../base/hashing/sharding/rebalance.ts';
-export { Rebalancer } from '../../base/hashing/sharding/rebalancer.ts';
-export type { MoveStep, RebalancerOptions, RebalancerStatus } from '../../base/hashing/sharding/rebalancer.ts';
+} from '../../hashing/sharding/rebalance.ts';
+export { Rebalancer } from '../../hashing/sharding/rebalancer.ts';
+export type { MoveStep, RebalancerOptions, RebalancerStatus } from '../../hashing/sharding/rebalancer.ts';

@@ -13,4 +13,4 @@ export type { ErrorPage, ProxyFailure } from '../../traffic/http/node/error-page
 export { fetchListener, type FetchHandler } from '../../traffic/http/node/fetch-listener.ts';
 export { GracefulServer } from '../../traffic/http/node/graceful-server.ts';
 export type { GracefulServerOptions, GracefulServerStatus } from '../../traffic/http/node/graceful-server.ts';
-export { stopOnSignals, type StopOnSignalsOptions } from '../../base/waiting/shutdown.ts';
+export { stopOnSignals, type StopOnSignalsOptions } from '../../core/waiting/shutdown.ts';

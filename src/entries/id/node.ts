@@ -4,4 +4,4 @@
  *
  * @module id/node
  */
-export { localGpid, type LocalGpidOptions } from '../../base/id/node.ts';
+export { localGpid, type LocalGpidOptions } from '../../id/node.ts';

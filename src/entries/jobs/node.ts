@@ -6,4 +6,4 @@
  */
 export { connectJobs, openJobs } from '../../services/jobs/node/member.ts';
 export type { ConnectJobsOptions, OpenJobsOptions } from '../../services/jobs/node/member.ts';
-export { stopOnSignals } from '../../base/waiting/shutdown.ts';
+export { stopOnSignals } from '../../core/waiting/shutdown.ts';

@@ -4,20 +4,15 @@
  *
  * @module quorum/analysis
  */
-export { failureProbability, resilience } from '../../base/quorum/analysis/availability.ts';
-export { minimalQuorums, type MinimalQuorumsOptions } from '../../base/quorum/analysis/minimal-quorums.ts';
-export { quorumLatencyMs, type MemberFigures, type MembersFigures } from '../../base/quorum/analysis/members.ts';
-export { Strategy } from '../../base/quorum/analysis/strategy.ts';
-export type {
-  PickedQuorum,
-  ReadFraction,
-  StrategyOptions,
-  WeightedQuorums,
-} from '../../base/quorum/analysis/strategy.ts';
-export { uniformStrategy, type UniformStrategyOptions } from '../../base/quorum/analysis/uniform-strategy.ts';
-export { capacity, load, optimalStrategy } from '../../base/quorum/analysis/optimal-strategy.ts';
-export type { OptimalStrategyOptions, StrategyLimits } from '../../base/quorum/analysis/optimal-strategy.ts';
-export { NoStrategyError, type Measure } from '../../base/quorum/analysis/no-strategy.ts';
+export { failureProbability, resilience } from '../../quorum/analysis/availability.ts';
+export { minimalQuorums, type MinimalQuorumsOptions } from '../../quorum/analysis/minimal-quorums.ts';
+export { quorumLatencyMs, type MemberFigures, type MembersFigures } from '../../quorum/analysis/members.ts';
+export { Strategy } from '../../quorum/analysis/strategy.ts';
+export type { PickedQuorum, ReadFraction, StrategyOptions, WeightedQuorums } from '../../quorum/analysis/strategy.ts';
+export { uniformStrategy, type UniformStrategyOptions } from '../../quorum/analysis/uniform-strategy.ts';
+export { capacity, load, optimalStrategy } from '../../quorum/analysis/optimal-strategy.ts';
+export type { OptimalStrategyOptions, StrategyLimits } from '../../quorum/analysis/optimal-strategy.ts';
+export { NoStrategyError, type Measure } from '../../quorum/analysis/no-strategy.ts';
 export {
   exponential,
   linkedInDisk,
@@ -27,11 +22,11 @@ export {
   sampleStaleness,
   staleProbability,
   yammer,
-} from '../../base/quorum/analysis/staleness.ts';
+} from '../../quorum/analysis/staleness.ts';
 export type {
   Distribution,
   MessageDelays,
   PartialQuorums,
   Staleness,
   StalenessOptions,
-} from '../../base/quorum/analysis/staleness.ts';
+} from '../../quorum/analysis/staleness.ts';

@@ -4,9 +4,9 @@
  *
  * @module raft/core
  */
-export { parseMessage } from '../../replication/raft/parse.ts';
-export type { LeaderLogCommand, LeaderLogOutput, Refusal } from '../../replication/consensus/leader-log/commands.ts';
-export { configurationOf } from '../../replication/consensus/leader-log/configuration.ts';
+export { parseMessage } from '../../raft/parse.ts';
+export type { LeaderLogCommand, LeaderLogOutput, Refusal } from '../../raft/leader-log/commands.ts';
+export { configurationOf } from '../../raft/leader-log/configuration.ts';
 export type {
   CommandEntry,
   Configuration,
@@ -14,24 +14,12 @@ export type {
   Entry,
   LeaderLogRecord,
   NoopEntry,
-} from '../../replication/consensus/leader-log/entry.ts';
-export {
-  create,
-  RaftMachine,
-  type RaftCommand,
-  type RaftOutput,
-  type RaftRecord,
-} from '../../replication/raft/machine.ts';
-export type { LeaderLogMessage, Removed } from '../../replication/consensus/leader-log/messages.ts';
-export type { RaftOptions } from '../../replication/raft/options.ts';
-export { replay, replaySnapshot } from '../../replication/consensus/leader-log/state.ts';
-export type { LeaderLogState, SnapshotHeader } from '../../replication/consensus/leader-log/state.ts';
-export type { LeaderLogOptions } from '../../replication/consensus/leader-log/options.ts';
-export type {
-  PreVote,
-  PreVoteReply,
-  RaftMessage,
-  RequestVote,
-  RequestVoteReply,
-} from '../../replication/raft/messages.ts';
-export { initialState, type RaftState, type Role } from '../../replication/raft/state.ts';
+} from '../../raft/leader-log/entry.ts';
+export { create, RaftMachine, type RaftCommand, type RaftOutput, type RaftRecord } from '../../raft/machine.ts';
+export type { LeaderLogMessage, Removed } from '../../raft/leader-log/messages.ts';
+export type { RaftOptions } from '../../raft/options.ts';
+export { replay, replaySnapshot } from '../../raft/leader-log/state.ts';
+export type { LeaderLogState, SnapshotHeader } from '../../raft/leader-log/state.ts';
+export type { LeaderLogOptions } from '../../raft/leader-log/options.ts';
+export type { PreVote, PreVoteReply, RaftMessage, RequestVote, RequestVoteReply } from '../../raft/messages.ts';
+export { initialState, type RaftState, type Role } from '../../raft/state.ts';

@@ -3,8 +3,8 @@
  *
  * @module rpc/grpc
  */
-export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
-export { RequestError } from '../../io/requests/request.ts';
+export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../core/errors.ts';
+export { RequestError } from '../../host/requests/request.ts';
 export type { GrpcTlsOptions } from '../../traffic/rpc/grpc/tls.ts';
 export { openGrpcServer, type GrpcServer, type GrpcServerStatus } from '../../traffic/rpc/grpc/server.ts';
 export type { GrpcServerOptions } from '../../traffic/rpc/grpc/server-options.ts';

@@ -3,8 +3,8 @@
  *
  * @module rpc/http
  */
-export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
-export { RequestError } from '../../io/requests/request.ts';
+export { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../core/errors.ts';
+export { RequestError } from '../../host/requests/request.ts';
 export { httpClient, type HttpClient, type HttpClientOptions } from '../../traffic/rpc/http/client.ts';
 export { groupByContent, type ContentRule } from '../../traffic/rpc/http/group-by-content.ts';
 export { httpHandler, type HttpHandlerOptions } from '../../traffic/rpc/http/handler.ts';

@@ -8,4 +8,4 @@ export { connect, type ConnectedClient, type ConnectOptions } from '../../replic
 export { openMember, openMemberOn } from '../../replication/state/node/member.ts';
 export type { Member, MemberOn, MemberOptions } from '../../replication/state/node/member.ts';
 export type { InStatefulSet, StatefulSetOptions } from '../../replication/state/node/stateful-set.ts';
-export { stopOnSignals } from '../../base/waiting/shutdown.ts';
+export { stopOnSignals } from '../../core/waiting/shutdown.ts';

@@ -3,7 +3,7 @@
  *
  * @module storage/encrypted
  */
-export { decryptReplay } from '../../io/storage/encrypted/decrypt.ts';
-export { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.ts';
-export { readKeyFile } from '../../io/storage/encrypted/key-file.ts';
-export { keyId, type EncryptionOptions } from '../../io/storage/encrypted/keyring.ts';
+export { decryptReplay } from '../../storage/encrypted/decrypt.ts';
+export { EncryptedJournal } from '../../storage/encrypted/encrypted-journal.ts';
+export { readKeyFile } from '../../storage/encrypted/key-file.ts';
+export { keyId, type EncryptionOptions } from '../../storage/encrypted/keyring.ts';

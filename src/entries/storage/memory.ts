@@ -3,4 +3,4 @@
  *
  * @module storage/memory
  */
-export { MemoryStore, MemoryJournal, type MemoryJournalOptions } from '../../io/storage/memory.ts';
+export { MemoryStore, MemoryJournal, type MemoryJournalOptions } from '../../storage/memory.ts';

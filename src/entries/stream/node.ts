@@ -6,4 +6,4 @@
  */
 export { connectStreams, openStreams } from '../../services/stream/node/member.ts';
 export type { ConnectStreamsOptions, OpenStreamsOptions } from '../../services/stream/node/member.ts';
-export { stopOnSignals } from '../../base/waiting/shutdown.ts';
+export { stopOnSignals } from '../../core/waiting/shutdown.ts';

@@ -4,8 +4,8 @@
  *
  * @module transport/custom
  */
-export type { CustomTransportOptions, Destination } from '../../io/transport/custom/options.ts';
-export type { CustomTransport } from '../../io/transport/custom/transport.ts';
-export { createTransport } from '../../io/transport/custom.ts';
-export type { Transport } from '../../base/core/transport.ts';
-export { QuorateError } from '../../base/core/errors.ts';
+export type { CustomTransportOptions, Destination } from '../../transport/custom/options.ts';
+export type { CustomTransport } from '../../transport/custom/transport.ts';
+export { createTransport } from '../../transport/custom.ts';
+export type { Transport } from '../../core/transport.ts';
+export { QuorateError } from '../../core/errors.ts';

@@ -5,10 +5,10 @@
  *
  * @module transport/gossip
  */
-export type { HostPort } from '../../base/core/address.ts';
-export type { Keyring, KeyStatus } from '../../io/transport/gossip/keyring.ts';
-export type { GossipTransportOptions } from '../../io/transport/gossip/options.ts';
-export type { GossipTransport } from '../../io/transport/gossip/transport.ts';
-export type { Secret } from '../../io/transport/secrets.ts';
-export { openGossipTransport } from '../../io/transport/gossip.ts';
-export type { Transport } from '../../base/core/transport.ts';
+export type { HostPort } from '../../core/address.ts';
+export type { Keyring, KeyStatus } from '../../transport/gossip/keyring.ts';
+export type { GossipTransportOptions } from '../../transport/gossip/options.ts';
+export type { GossipTransport } from '../../transport/gossip/transport.ts';
+export type { Secret } from '../../transport/secrets.ts';
+export { openGossipTransport } from '../../transport/gossip.ts';
+export type { Transport } from '../../core/transport.ts';

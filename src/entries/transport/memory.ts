@@ -3,5 +3,5 @@
  *
  * @module transport/memory
  */
-export { MemoryNetwork, type MemoryNetworkOptions, type MemoryTransportOptions } from '../../io/transport/memory.ts';
-export type { Transport } from '../../base/core/transport.ts';
+export { MemoryNetwork, type MemoryNetworkOptions, type MemoryTransportOptions } from '../../transport/memory.ts';
+export type { Transport } from '../../core/transport.ts';

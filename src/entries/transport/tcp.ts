@@ -5,13 +5,13 @@
  *
  * @module transport/tcp
  */
-export type { StreamTransport } from '../../io/transport/stream/node.ts';
-export type { StreamTransportOptions } from '../../io/transport/stream/options.ts';
-export type { Secret } from '../../io/transport/secrets.ts';
-export { ConnectionRefusedError, type RefusalReason } from '../../io/transport/stream/refusal.ts';
-export type { HostPort } from '../../base/core/address.ts';
-export type { TcpTransportOptions } from '../../io/transport/tcp/options.ts';
-export type { SecureTransport } from '../../io/transport/tcp/secure-node.ts';
-export type { Pem, TlsOptions } from '../../io/transport/tcp/tls-options.ts';
-export { openTcpTransport, type TcpTransport } from '../../io/transport/tcp.ts';
-export type { Transport } from '../../base/core/transport.ts';
+export type { StreamTransport } from '../../transport/stream/node.ts';
+export type { StreamTransportOptions } from '../../transport/stream/options.ts';
+export type { Secret } from '../../transport/secrets.ts';
+export { ConnectionRefusedError, type RefusalReason } from '../../transport/stream/refusal.ts';
+export type { HostPort } from '../../core/address.ts';
+export type { TcpTransportOptions } from '../../transport/tcp/options.ts';
+export type { SecureTransport } from '../../transport/tcp/secure-node.ts';
+export type { Pem, TlsOptions } from '../../transport/tcp/tls-options.ts';
+export { openTcpTransport, type TcpTransport } from '../../transport/tcp.ts';
+export type { Transport } from '../../core/transport.ts';

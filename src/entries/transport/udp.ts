@@ -5,8 +5,8 @@
  *
  * @module transport/udp
  */
-export type { HostPort } from '../../base/core/address.ts';
-export type { UdpTransportOptions } from '../../io/transport/udp/options.ts';
-export type { DatagramRefusal, UdpTransport } from '../../io/transport/udp/transport.ts';
-export { openUdpTransport } from '../../io/transport/udp.ts';
-export type { Transport } from '../../base/core/transport.ts';
+export type { HostPort } from '../../core/address.ts';
+export type { UdpTransportOptions } from '../../transport/udp/options.ts';
+export type { DatagramRefusal, UdpTransport } from '../../transport/udp/transport.ts';
+export { openUdpTransport } from '../../transport/udp.ts';
+export type { Transport } from '../../core/transport.ts';

@@ -5,10 +5,10 @@
  *
  * @module transport/websocket
  */
-export type { StreamTransport } from '../../io/transport/stream/node.ts';
-export type { StreamTransportOptions } from '../../io/transport/stream/options.ts';
-export type { Secret } from '../../io/transport/secrets.ts';
-export { ConnectionRefusedError, type RefusalReason } from '../../io/transport/stream/refusal.ts';
-export type { PlatformWebSocket, WebSocketConstructor } from '../../io/transport/websocket/platform-stream.ts';
-export { openWebSocketTransport, type WebSocketTransportOptions } from '../../io/transport/websocket.ts';
-export type { Transport } from '../../base/core/transport.ts';
+export type { StreamTransport } from '../../transport/stream/node.ts';
+export type { StreamTransportOptions } from '../../transport/stream/options.ts';
+export type { Secret } from '../../transport/secrets.ts';
+export { ConnectionRefusedError, type RefusalReason } from '../../transport/stream/refusal.ts';
+export type { PlatformWebSocket, WebSocketConstructor } from '../../transport/websocket/platform-stream.ts';
+export { openWebSocketTransport, type WebSocketTransportOptions } from '../../transport/websocket.ts';
+export type { Transport } from '../../core/transport.ts';

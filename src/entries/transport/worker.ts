@@ -3,9 +3,9 @@
  *
  * @module transport/worker
  */
-export { ConnectionRefusedError, type RefusalReason } from '../../io/transport/stream/refusal.ts';
-export type { MessagePortLike } from '../../io/transport/worker/message-port.ts';
-export type { PortTransportOptions } from '../../io/transport/worker/options.ts';
-export type { PortTransport } from '../../io/transport/worker/transport.ts';
-export { openPortTransport } from '../../io/transport/worker.ts';
-export type { Transport } from '../../base/core/transport.ts';
+export { ConnectionRefusedError, type RefusalReason } from '../../transport/stream/refusal.ts';
+export type { MessagePortLike } from '../../transport/worker/message-port.ts';
+export type { PortTransportOptions } from '../../transport/worker/options.ts';
+export type { PortTransport } from '../../transport/worker/transport.ts';
+export { openPortTransport } from '../../transport/worker.ts';
+export type { Transport } from '../../core/transport.ts';

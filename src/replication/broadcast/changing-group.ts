@@ -5,10 +5,10 @@
  * causal dependencies, and a `run` is a member's incarnation number. The first `seen` message between two members is
  * their handshake, and its `first` is the sequence number at which the receiver should start.
  */
-import { mergeVectors, type VersionVector } from '../../base/clock/vector.ts';
-import { evictOldest } from '../../base/collections/evict.ts';
-import type { Input } from '../../base/core/machine.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import { mergeVectors, type VersionVector } from '../../clock/vector.ts';
+import { evictOldest } from '../../core/collections/evict.ts';
+import type { Input } from '../../core/machine.ts';
+import type { NodeId } from '../../core/node-id.ts';
 import { CausalBroadcastMachine, DEFAULT_MAX_BUFFERED, GIVE_UP_AFTER_MS, type BroadcastOptions } from './machine.ts';
 import type { BroadcastMessage } from './messages.ts';
 import { SendWindow } from './send-window.ts';

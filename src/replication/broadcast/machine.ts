@@ -4,10 +4,10 @@
  * each side announces the sequence number (`first`) from which the other should receive its values. Values that arrive
  * out of order are buffered in `early`, and delivered values stay in `kept` for retransmission.
  */
-import { mergeVectors, pruneVector, type VersionVector } from '../../base/clock/vector.ts';
-import { BaseMachine } from '../../base/core/base-machine.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { checkNumber } from '../../base/core/options.ts';
+import { mergeVectors, pruneVector, type VersionVector } from '../../clock/vector.ts';
+import { BaseMachine } from '../../core/base-machine.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkNumber } from '../../core/options.ts';
 import type { BroadcastMessage, BroadcastMissing, BroadcastSeen, BroadcastValue } from './messages.ts';
 import type { BroadcastCommand, BroadcastOutput, BroadcastState } from './state.ts';
 

@@ -1,6 +1,6 @@
-import { isVersionVector, type VersionVector } from '../../base/clock/vector.ts';
-import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { isCount } from '../../base/core/parsing.ts';
+import { isVersionVector, type VersionVector } from '../../clock/vector.ts';
+import { isNodeId, type NodeId } from '../../core/node-id.ts';
+import { isCount } from '../../core/parsing.ts';
 
 /** A value that one member sent to all. Any member may forward it to a member that lacks it. */
 export interface BroadcastValue {

@@ -2,7 +2,7 @@
  * Flow control for a member's own values. The sender keeps only `maxKept` of them for resending, so it must not get
  * further than that ahead of a peer that is still receiving.
  */
-import type { NodeId } from '../../base/core/node-id.ts';
+import type { NodeId } from '../../core/node-id.ts';
 import type { BroadcastSeen } from './messages.ts';
 import type { BroadcastState } from './state.ts';
 

@@ -1,5 +1,5 @@
-import type { VersionVector } from '../../base/clock/vector.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import type { VersionVector } from '../../clock/vector.ts';
+import type { NodeId } from '../../core/node-id.ts';
 import type { BroadcastValue } from './messages.ts';
 
 /** What the host asks of a {@link CausalBroadcastMachine}. @group Machine */

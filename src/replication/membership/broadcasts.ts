@@ -2,13 +2,13 @@
  * Messages that an application sends to all members by gossip. A broadcast is one-way, and a query collects an answer
  * from each member. The membership machine calls both "events".
  */
-import { copyBytes } from '../../base/core/bytes.ts';
-import { messagePackCodec } from '../../base/codec/messagepack.ts';
-import type { Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError, OverloadedError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { checkSignal, waitAtMost } from '../../base/waiting/index.ts';
+import { copyBytes } from '../../core/bytes.ts';
+import type { Clock } from '../../core/clock.ts';
+import { messagePackCodec } from '../../core/codec/messagepack.ts';
+import { InvalidOptionError, OverloadedError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { checkSignal, waitAtMost } from '../../core/waiting/index.ts';
 import type { MembershipCommand } from './commands.ts';
 import { MAX_EVENTS } from './dissemination.ts';
 import type { MembershipMachine } from './machine.ts';

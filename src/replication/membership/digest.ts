@@ -2,7 +2,7 @@
  * A compact hash of a member list. Two members compare their digests during a sync, and exchange only the members in
  * the buckets that differ.
  */
-import { hashAscii } from '../../base/hashing/ascii.ts';
+import { hashAscii } from '../../hashing/ascii.ts';
 import type { Member } from './member.ts';
 
 /**

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import { nextRandom } from '../../base/core/random.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { nextRandom } from '../../core/random.ts';
 import { GossipQueue } from './gossip-queue.ts';
 import type { Group } from './group.ts';
 import type { Member } from './member.ts';

@@ -2,8 +2,8 @@
  * Repairs what gossip has missed, by periodically comparing whole member lists with a peer. Also joins the group
  * through its seeds.
  */
-import type { NodeId } from '../../base/core/node-id.ts';
-import { nextRandom } from '../../base/core/random.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { nextRandom } from '../../core/random.ts';
 import { BYTES_PER_BUCKET, bucketCountFor } from './digest.ts';
 import type { Group } from './group.ts';
 import { isLive, type Member } from './member.ts';

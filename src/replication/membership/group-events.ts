@@ -2,7 +2,7 @@
  * Deduplicates the broadcasts and queries that arrive by gossip. An event is identified by its sender's `run`, an id
  * that changes at each restart, and by its logical time.
  */
-import { LinkedMap } from '../../base/collections/linked-map.ts';
+import { LinkedMap } from '../../core/collections/linked-map.ts';
 import type { Dissemination } from './dissemination.ts';
 import type { Group } from './group.ts';
 import { eventKey, type Answer, type GroupEvent } from './messages.ts';

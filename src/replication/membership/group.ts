@@ -1,6 +1,6 @@
-import { addEffect, NOTHING, type Decision, type Outgoing } from '../../base/core/machine.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { RandomState } from '../../base/core/random.ts';
+import { addEffect, NOTHING, type Decision, type Outgoing } from '../../core/machine.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { RandomState } from '../../core/random.ts';
 import type { MembershipOutput } from './commands.ts';
 import { MemberTable } from './member-table.ts';
 import type { Member } from './member.ts';

@@ -1,5 +1,5 @@
-import { QuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
 import type { Member } from './member.ts';
 
 /** How long to wait for seeds by default: long enough for seeds that start together with this member. */

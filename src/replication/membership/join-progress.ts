@@ -1,5 +1,5 @@
-import { asRefusal } from '../../base/core/interruption.ts';
-import { withAnySignal } from '../../base/waiting/index.ts';
+import { asRefusal } from '../../core/interruption.ts';
+import { withAnySignal } from '../../core/waiting/index.ts';
 
 /** How far a member is with joining its group. The sources of members derive from it whether their list is known. */
 export class JoinProgress {

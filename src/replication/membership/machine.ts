@@ -1,7 +1,7 @@
-import { NOTHING, type Effects, type Input, type Machine } from '../../base/core/machine.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { nextRandom } from '../../base/core/random.ts';
-import type { WithGpidOrText } from '../../base/id/gpid.ts';
+import { NOTHING, type Effects, type Input, type Machine } from '../../core/machine.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { nextRandom } from '../../core/random.ts';
+import type { WithGpidOrText } from '../../id/gpid.ts';
 import type { MembershipCommand, MembershipOutput } from './commands.ts';
 import { Dissemination } from './dissemination.ts';
 import { Exchange } from './exchange.ts';

@@ -2,10 +2,10 @@
  * One member's table of all other members: the live ones in probe order, the suspected ones with their deadlines, and
  * the ones that failed or left.
  */
-import { EventQueue } from '../../base/collections/event-queue.ts';
-import { LinkedMap } from '../../base/collections/linked-map.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { nextRandom, type RandomState } from '../../base/core/random.ts';
+import { EventQueue } from '../../core/collections/event-queue.ts';
+import { LinkedMap } from '../../core/collections/linked-map.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { nextRandom, type RandomState } from '../../core/random.ts';
 import { differenceOf, Digest, nameHashOf } from './digest.ts';
 import { isLive, type Member } from './member.ts';
 import type { MemberUpdate } from './messages.ts';

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import { nextRandom } from '../../base/core/random.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { nextRandom } from '../../core/random.ts';
 import type { MemberChange } from './commands.ts';
 import type { Dissemination } from './dissemination.ts';
 import type { Group } from './group.ts';

@@ -1,9 +1,9 @@
-import { isEncodableText } from '../../base/codec/utf8.ts';
-import { InvalidOptionError, MalformedError } from '../../base/core/errors.ts';
-import { isPlain } from '../../base/core/is-plain.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { checkRecord } from '../../base/core/options.ts';
-import { parseGpidFields } from '../../base/id/gpid.ts';
+import { isEncodableText } from '../../core/codec/utf8.ts';
+import { InvalidOptionError, MalformedError } from '../../core/errors.ts';
+import { isPlain } from '../../core/is-plain.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkRecord } from '../../core/options.ts';
+import { parseGpidFields } from '../../id/gpid.ts';
 
 /**
  * The group's view of a member. `suspect`: it missed a ping and has some time to show that it is alive. `failed`: that

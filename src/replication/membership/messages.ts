@@ -2,10 +2,10 @@
  * The messages of the SWIM membership protocol, and their wire format. A "run" is one lifetime of a member's process: a
  * restarted member keeps its name, but has a new `run` id.
  */
-import { isBytes } from '../../base/core/bytes.ts';
-import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { isCount } from '../../base/core/parsing.ts';
-import { parseList } from '../../base/core/fields.ts';
+import { isBytes } from '../../core/bytes.ts';
+import { parseList } from '../../core/fields.ts';
+import { isNodeId, type NodeId } from '../../core/node-id.ts';
+import { isCount } from '../../core/parsing.ts';
 import { isDigest } from './digest.ts';
 import { isMetadata, MAX_INCARNATION, utf8Length, type Member, type MemberState } from './member.ts';
 

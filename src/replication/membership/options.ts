@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { checkNumber } from '../../base/core/options.ts';
-import { formatGpid, type Gpid, type WithGpidOrText } from '../../base/id/gpid.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkNodeId, type NodeId } from '../../core/node-id.ts';
+import { checkNumber } from '../../core/options.ts';
+import { formatGpid, type Gpid, type WithGpidOrText } from '../../id/gpid.ts';
 import { checkMetadata, type MemberMetadata } from './member.ts';
 
 /** Options of the SWIM membership protocol. Times are in milliseconds. All members should use the same values. */

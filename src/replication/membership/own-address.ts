@@ -1,6 +1,6 @@
-import { formatAddress, parseAddress } from '../../base/core/address.ts';
-import type { Transport } from '../../base/core/transport.ts';
-import { parseGpid, parseOption, type Gpid } from '../../base/id/gpid.ts';
+import { formatAddress, parseAddress } from '../../core/address.ts';
+import type { Transport } from '../../core/transport.ts';
+import { parseGpid, parseOption, type Gpid } from '../../id/gpid.ts';
 
 /**
  * The address to advertise: the transport's listen address, with a wildcard host replaced by the IP address in the

@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
 import { checkMetadata, MAX_METADATA_BYTES, MAX_METADATA_ENTRIES, utf8Length, type MemberMetadata } from './member.ts';
 
 /** This member's metadata: the base set by `setMetadata`, plus the entries set by `setMetadataEntry`. Immutable. */

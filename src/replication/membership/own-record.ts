@@ -1,5 +1,5 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import { formatGpid, parseGpidFields } from '../../base/id/gpid.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { formatGpid, parseGpidFields } from '../../id/gpid.ts';
 import type { Dissemination } from './dissemination.ts';
 import type { Group } from './group.ts';
 import { contradicts, isLive, isNewerRun, MAX_INCARNATION, startTimeOf, supersedes, type Member } from './member.ts';

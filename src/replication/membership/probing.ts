@@ -2,8 +2,8 @@
  * Failure detection by SWIM. A member pings one other member per interval. If no ack arrives before the `help` timer
  * fires, it asks a few helpers to ping the target too. If that also fails, it suspects the target.
  */
-import { LinkedMap } from '../../base/collections/linked-map.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import { LinkedMap } from '../../core/collections/linked-map.ts';
+import type { NodeId } from '../../core/node-id.ts';
 import type { Dissemination } from './dissemination.ts';
 import type { Group } from './group.ts';
 import type { Ack, PingRequest } from './messages.ts';

@@ -1,6 +1,6 @@
-import { isQuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { Channel, Transport } from '../../base/core/transport.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { Channel, Transport } from '../../core/transport.ts';
 
 /**
  * Sends one datagram to `address` instead of the transport's address for `id`. Does nothing on transports without

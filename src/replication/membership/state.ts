@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import { seedRandom, streamOf, type RandomState } from '../../base/core/random.ts';
-import type { WithGpidOrText } from '../../base/id/gpid.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { seedRandom, streamOf, type RandomState } from '../../core/random.ts';
+import type { WithGpidOrText } from '../../id/gpid.ts';
 import type { GossipItem } from './gossip-queue.ts';
 import type { ForgottenEvents, SeenEvent } from './group-events.ts';
 import type { KnownMember } from './member-table.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/core/node-id.ts';
+import type { NodeId } from '../../core/node-id.ts';
 
 /** The suspicion timeout: how long a suspected member has to show that it is alive. */
 export interface SuspicionTimes {

@@ -1,9 +1,9 @@
-import { decodeContext, encodeContext, hasDot, type CausalContext } from '../../base/clock/context.ts';
-import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
-import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
-import { MalformedError } from '../../base/core/errors.ts';
-import { type Key } from '../../base/core/key.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import { decodeContext, encodeContext, hasDot, type CausalContext } from '../../clock/context.ts';
+import { checkBytes, copyBytes } from '../../core/bytes.ts';
+import { ByteReader, ByteWriter } from '../../core/codec/bytes.ts';
+import { MalformedError } from '../../core/errors.ts';
+import { type Key } from '../../core/key.ts';
+import type { NodeId } from '../../core/node-id.ts';
 import type { Delta, DeltaEntry } from './store.ts';
 
 /*

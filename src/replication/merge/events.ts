@@ -3,8 +3,8 @@
  * sequence number. For each actor, `vector` counts its events up to the first gap, and `beyond` lists the ranges after
  * that gap.
  */
-import { addDots, emptyContext, type CausalContext } from '../../base/clock/context.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import { addDots, emptyContext, type CausalContext } from '../../clock/context.ts';
+import type { NodeId } from '../../core/node-id.ts';
 
 /** One actor's events as inclusive ranges, ascending and flattened: `[first, last, first, last, ...]`. */
 type EventRanges = readonly number[];

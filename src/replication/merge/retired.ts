@@ -1,6 +1,6 @@
-import { decodeVector, mergeVectors, type VersionVector } from '../../base/clock/vector.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import { decodeVector, mergeVectors, type VersionVector } from '../../clock/vector.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
 import type { Entry } from './store.ts';
 
 /*

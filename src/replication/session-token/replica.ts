@@ -2,14 +2,14 @@
  * Session guarantees on replicas, such as read-your-writes. A client sends a token with the positions that it has seen,
  * and the replica delays the call until it has caught up with them.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../base/core/errors.ts';
-import { isPlain } from '../../base/core/is-plain.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { systemClock } from '../../base/core/system.ts';
-import { inMicrotask } from '../../base/core/microtask.ts';
-import { afterEffects, afterUserCode } from '../../base/core/outcome.ts';
-import { checkSignal, Lifetime, PendingCalls } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { ClosedError, OverloadedError, QuorateError, type Outcome } from '../../core/errors.ts';
+import { isPlain } from '../../core/is-plain.ts';
+import { inMicrotask } from '../../core/microtask.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { afterEffects, afterUserCode } from '../../core/outcome.ts';
+import { systemClock } from '../../core/system.ts';
+import { checkSignal, Lifetime, PendingCalls } from '../../core/waiting/index.ts';
 import {
   comparePositions,
   droppedShardsOf,

@@ -2,9 +2,9 @@
  * Session tokens and their string form, such as `1:orders=2.50;users=1.900`: a format version, and then
  * `shard=epoch.index` for each shard that the client has used.
  */
-import { InvalidOptionError, MalformedError, OverloadedError } from '../../base/core/errors.ts';
-import { checkList, checkRecord } from '../../base/core/options.ts';
-import { isCount } from '../../base/core/parsing.ts';
+import { InvalidOptionError, MalformedError, OverloadedError } from '../../core/errors.ts';
+import { checkList, checkRecord } from '../../core/options.ts';
+import { isCount } from '../../core/parsing.ts';
 
 /** A position in the sequence of a shard's changes. */
 export interface Position {

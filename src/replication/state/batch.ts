@@ -1,7 +1,7 @@
 /** Encodes several commands of a replicated state as one log entry, and splits such entries again. */
-import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
-import { allocateBytes, copyBytes } from '../../base/core/bytes.ts';
-import { QuorateError } from '../../base/core/errors.ts';
+import { allocateBytes, copyBytes } from '../../core/bytes.ts';
+import { ByteReader, ByteWriter } from '../../core/codec/bytes.ts';
+import { QuorateError } from '../../core/errors.ts';
 import { withTimestamp } from './calls/stamp.ts';
 
 /*

@@ -1,7 +1,7 @@
-import { isQuorateError } from '../../base/core/errors.ts';
-import { inMicrotask } from '../../base/core/microtask.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
-import type { RetriedCall } from '../sessions/attempts.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { inMicrotask } from '../../core/microtask.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
+import type { RetriedCall } from '../../host/sessions/attempts.ts';
 
 /** Commands above this size are not batched, because the overhead of a separate log entry is negligible for them. */
 const MAX_BATCHED_COMMAND_BYTES = 4096;

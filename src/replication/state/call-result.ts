@@ -2,11 +2,11 @@
  * The results of calls to a replicated state's commands and queries. An error that a function throws is converted to
  * plain data (a `Refusal`), so that it can be stored and sent, and is rebuilt for the caller.
  */
-import { isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { markCommandRefusal } from '../../base/core/outcome.ts';
-import { RequestError } from '../../io/requests/request.ts';
-import type { SessionAnswer } from '../sessions/answer.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { isQuorateError, QuorateError, type Outcome } from '../../core/errors.ts';
+import { markCommandRefusal } from '../../core/outcome.ts';
+import { RequestError } from '../../host/requests/request.ts';
+import type { SessionAnswer } from '../../host/sessions/answer.ts';
 import { seal } from './seal.ts';
 
 /** The error that a command or query threw, as plain data. */

@@ -1,10 +1,10 @@
 /** The client side of a replicated state: turns method calls into requests to the leader. */
-import { withCallerStack } from '../../base/core/caller-stack.ts';
-import type { Clock } from '../../base/core/clock.ts';
-import { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../base/core/errors.ts';
-import { isDefiniteRefusal } from '../../base/core/outcome.ts';
-import { isError } from '../../base/core/reason.ts';
-import type { ReportOptions, Warner } from '../../base/core/report.ts';
+import { withCallerStack } from '../../core/caller-stack.ts';
+import type { Clock } from '../../core/clock.ts';
+import { ClosedError, isQuorateError, QuorateError, TimeoutError } from '../../core/errors.ts';
+import { isDefiniteRefusal } from '../../core/outcome.ts';
+import { isError } from '../../core/reason.ts';
+import type { ReportOptions, Warner } from '../../core/report.ts';
 import {
   checkSignal,
   Deadlines,
@@ -13,14 +13,14 @@ import {
   waitAtMost,
   writeObserved,
   Lifetime,
-} from '../../base/waiting/index.ts';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
-import { openCall, type OpenCall } from '../../io/requests/open-calls.ts';
-import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.ts';
-import { CALL, withAttempts, type AttemptOptions, type Attempts } from '../sessions/attempts.ts';
-import { isWorthRepeating } from '../sessions/retrying-call.ts';
-import type { AskOptions, LeaderRoute } from '../sessions/leader-route.ts';
-import { openSession, type Session } from '../sessions/session.ts';
+} from '../../core/waiting/index.ts';
+import { checkCallOptions, type CallOptions } from '../../host/requests/call-options.ts';
+import { openCall, type OpenCall } from '../../host/requests/open-calls.ts';
+import { trace, tracingChannel, type TracedWork } from '../../host/requests/traced.ts';
+import { CALL, withAttempts, type AttemptOptions, type Attempts } from '../../host/sessions/attempts.ts';
+import type { AskOptions, LeaderRoute } from '../../host/sessions/leader-route.ts';
+import { isWorthRepeating } from '../../host/sessions/retrying-call.ts';
+import { openSession, type Session } from '../../host/sessions/session.ts';
 import { unwrapResult, type CallResult } from './call-result.ts';
 import { prefixOfPart } from './combine.ts';
 import { CommandRequests } from './command-requests.ts';

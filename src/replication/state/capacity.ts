@@ -1,10 +1,10 @@
 /** Tracks how full a member's heap, disk and quotas are, and warns before they run out. */
-import type { Clock } from '../../base/core/clock.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { Warner } from '../../base/core/report.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { inMicrotask } from '../../base/core/microtask.ts';
-import type { ReplicatedLogStatus } from '../log/replicated-log.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import type { Clock } from '../../core/clock.ts';
+import { inMicrotask } from '../../core/microtask.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { Warner } from '../../core/report.ts';
+import type { ReplicatedLogStatus } from '../../host/log/replicated-log.ts';
 
 /** How much of one limited resource a member uses. Plain data. */
 export interface Capacity {

@@ -2,11 +2,11 @@
  * Protects the time that commands see (`context.time`) from one wrong clock. Members poll each other's clocks, and
  * follow the majority. A difference above `JUMP_MS` counts as a clock error.
  */
-import { JUMP_MS } from '../../base/clock/steady.ts';
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { waitAtMost } from '../../base/waiting/index.ts';
-import type { MemberProblem } from '../log/problems.ts';
+import { JUMP_MS } from '../../clock/steady.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { waitAtMost } from '../../core/waiting/index.ts';
+import type { MemberProblem } from '../../host/log/problems.ts';
 import { every } from './every.ts';
 import type { StateClock } from './state-clock.ts';
 

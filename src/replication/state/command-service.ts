@@ -1,8 +1,8 @@
 /** The path of a client's command on a member, from the request to its proposal in the replicated log. */
-import type { CallOptions } from '../../io/requests/call-options.ts';
-import { trace, tracingChannel, type TracedProposal } from '../../io/requests/traced.ts';
-import type { ReplicatedLog } from '../log/replicated-log.ts';
-import { plainCommand } from '../sessions/session-command.ts';
+import type { ReplicatedLog } from '../../host/log/replicated-log.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
+import { trace, tracingChannel, type TracedProposal } from '../../host/requests/traced.ts';
+import { plainCommand } from '../../host/sessions/session-command.ts';
 import { splitBatch, encodeBatch, isBatch, noBatchesError, stampedBatch } from './batch.ts';
 import { Batcher } from './batcher.ts';
 import { notRunError, type CommandAnswer } from './call-result.ts';

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
-import { copyBytes } from '../../base/core/bytes.ts';
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { copyBytes } from '../../core/bytes.ts';
+import { ByteReader, ByteWriter } from '../../core/codec/bytes.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
 import { toRefusal, type Refusal } from './call-result.ts';
 import { readValue, skipValue, writeValue } from './values.ts';
 

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../core/errors.ts';
 import type { Collection } from './collections/collection.ts';
 import type { AnyState } from './define.ts';
 import { Outages } from './outages.ts';

@@ -1,5 +1,5 @@
-import { QuorateError } from '../../base/core/errors.ts';
-import { nextRandom, seedRandom, type RandomState } from '../../base/core/random.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { nextRandom, seedRandom, type RandomState } from '../../core/random.ts';
 
 /** The context that a query gets along with the collections. */
 export interface QueryContext {

@@ -2,7 +2,7 @@
  * Stored values are frozen, but JavaScript cannot freeze a byte array. So a command gets copies of the bytes that it
  * reads, and it fails if it changes a copy without storing it.
  */
-import { equalBytes, isBytes } from '../../base/core/bytes.ts';
+import { equalBytes, isBytes } from '../../core/bytes.ts';
 import { copySealed } from './seal.ts';
 
 /**

@@ -1,9 +1,9 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkFunction } from '../../base/core/options.ts';
+import type { Plain, PlainResults } from '../../core/codec/plain-type.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkNumber, checkFunction } from '../../core/options.ts';
 import type { Part } from './cluster/groups.ts';
 import type { CollectionKind } from './collections/collection.ts';
 import type { CommandContext, QueryContext } from './context.ts';
-import type { Plain, PlainResults } from '../../base/codec/plain-type.ts';
 
 /** The collections of a state, by name. */
 export type Collections = Readonly<Record<string, CollectionKind>>;

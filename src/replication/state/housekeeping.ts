@@ -2,15 +2,15 @@
  * The internal commands that a member of a replicated state proposes by itself. One of them switches the log's format:
  * from calls, which every member runs, to updates, which are the changes that the primary computed.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import type { Report, Warner } from '../../base/core/report.ts';
-import { WakeablePause, Lifetime } from '../../base/waiting/index.ts';
-import { isExpectedError } from '../../io/driver/node-events.ts';
-import type { ReplicatedLog } from '../log/replicated-log.ts';
-import { resolveLimits, type SessionLimits } from '../sessions/limits.ts';
-import { plainCommand, sessionLimits, sessionRules } from '../sessions/session-command.ts';
-import { encodeCall, type StateCall } from './command.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { Report, Warner } from '../../core/report.ts';
+import { WakeablePause, Lifetime } from '../../core/waiting/index.ts';
+import { isExpectedError } from '../../host/driver/node-events.ts';
+import type { ReplicatedLog } from '../../host/log/replicated-log.ts';
+import { resolveLimits, type SessionLimits } from '../../host/sessions/limits.ts';
+import { plainCommand, sessionLimits, sessionRules } from '../../host/sessions/session-command.ts';
 import type { CommandService } from './command-service.ts';
+import { encodeCall, type StateCall } from './command.ts';
 import type { CollectionMachine } from './machine.ts';
 import { announcement, BATCHES } from './programs.ts';
 import type { LogKind } from './updates/log-kind.ts';

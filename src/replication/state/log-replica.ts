@@ -2,20 +2,20 @@
  * Assembles one member of a replicated state around an open consensus node: it serves clients, makes the member's own
  * calls and watches, and runs the background maintenance.
  */
-import { isBytes } from '../../base/core/bytes.ts';
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import type { Journal } from '../../base/core/journal.ts';
-import type { Transport } from '../../base/core/transport.ts';
-import { WakeablePause, holdProcessUntil, withTimeout } from '../../base/waiting/index.ts';
-import { Lifetime } from '../../base/waiting/lifetime.ts';
-import { closeAfterDrain } from '../../base/waiting/work.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
-import { markCallResult } from '../../base/core/outcome.ts';
-import type { ChannelRequests, Requests } from '../../io/requests/request.ts';
-import { restrictToOwnCluster } from '../log/cluster-requests.ts';
-import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.ts';
-import { LeaderNotifier } from '../sessions/leader-notifier.ts';
-import { LeaderRoute, type AskOptions } from '../sessions/leader-route.ts';
+import { isBytes } from '../../core/bytes.ts';
+import { isPromise } from '../../core/callback-results.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import type { Journal } from '../../core/journal.ts';
+import { markCallResult } from '../../core/outcome.ts';
+import type { Transport } from '../../core/transport.ts';
+import { WakeablePause, holdProcessUntil, withTimeout } from '../../core/waiting/index.ts';
+import { Lifetime } from '../../core/waiting/lifetime.ts';
+import { closeAfterDrain } from '../../core/waiting/work.ts';
+import { restrictToOwnCluster } from '../../host/log/cluster-requests.ts';
+import { NotReadyError, READY_TIMEOUT_MS, type ReadyOptions } from '../../host/log/ready.ts';
+import type { ChannelRequests, Requests } from '../../host/requests/request.ts';
+import { LeaderNotifier } from '../../host/sessions/leader-notifier.ts';
+import { LeaderRoute, type AskOptions } from '../../host/sessions/leader-route.ts';
 import { unwrapResult, type CallResult } from './call-result.ts';
 import { Caller, type CallSettings } from './caller.ts';
 import type { CapacityMonitor } from './capacity.ts';
@@ -23,15 +23,15 @@ import { createPartClients, type CheckedSettings, type WithParts } from './clien
 import { clusterCalls, type ClusterCalls } from './cluster/calls.ts';
 import { announceGroup } from './cluster/groups.ts';
 import type { ServeBackup } from './cluster/service.ts';
-import type { StateCall } from './command.ts';
 import type { Gate } from './command-service.ts';
+import type { StateCall } from './command.ts';
 import type { AnyState, Calls, LocalQueries } from './define.ts';
 import type { StateSessionLimits } from './housekeeping.ts';
 import type { CollectionMachine } from './machine.ts';
+import { ReplicaMaintenance } from './maintenance.ts';
 import type { Peers } from './peers.ts';
 import type { LogReplicaOptions, Replica, ReplicaNode, StateStatus } from './replica.ts';
 import { openStateRequests, payloadLimitOf, StateService } from './service.ts';
-import { ReplicaMaintenance } from './maintenance.ts';
 import { WatchHub } from './watches/hub.ts';
 import { Watches, type WatchQuery } from './watches/watches.ts';
 

@@ -1,7 +1,7 @@
 /** A member's own commands overcome a refusal that is final for a client, so that the member can always start. */
-import { isQuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { notRunError, type CommandAnswer } from './call-result.ts';
 import { belongsToPart } from './combine.ts';
 import type { CommandService } from './command-service.ts';

@@ -3,8 +3,8 @@
  * the primary has committed the overdue expiries and timers. It does not wait for timers that are only late because
  * many were due at once.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import { sleepInBackground } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { sleepInBackground } from '../../core/waiting/index.ts';
 import type { CollectionMachine } from './machine.ts';
 
 /** How late an expiry may be before queries wait for it, in milliseconds. A follower also allows for clock skew. */

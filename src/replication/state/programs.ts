@@ -3,7 +3,7 @@
  * versions in the log. The log holds either calls, which every member runs, or updates, which are the changes that the
  * primary computed.
  */
-import type { NodeId } from '../../base/core/node-id.ts';
+import type { NodeId } from '../../core/node-id.ts';
 import type { Refusal } from './call-result.ts';
 import type { StateCall } from './command.ts';
 

@@ -2,8 +2,8 @@
  * Keeps a state's data from being downgraded by accident. A state's `revert` function converts its data to an older
  * version, and should run only when the operator really is rolling the application back.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { NodeId } from '../../core/node-id.ts';
 
 /** The dependencies of a {@link RollbackGuard}. */
 export interface RollbackGuardOptions {

@@ -2,7 +2,7 @@
  * TTLs and scheduled commands of a replicated state. Each has a slot in the timetable: its due time, followed by two
  * tiebreakers that keep the order deterministic.
  */
-import { QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../core/errors.ts';
 import type { Collection } from './collections/collection.ts';
 import { ExpiredEntries } from './collections/expired.ts';
 import { timeOfExpiry, type Expiries, type Expiry } from './collections/expiry.ts';

@@ -1,8 +1,8 @@
 /** Sealing a value validates it as plain data, and makes a deep-frozen copy that a replicated state can store. */
-import { NotEncodableError } from '../../base/codec/encode-error.ts';
-import { isBytes } from '../../base/core/bytes.ts';
-import { sharedSymbol } from '../../base/core/copies.ts';
-import { isPlain } from '../../base/core/is-plain.ts';
+import { isBytes } from '../../core/bytes.ts';
+import { NotEncodableError } from '../../core/codec/encode-error.ts';
+import { sharedSymbol } from '../../core/copies.ts';
+import { isPlain } from '../../core/is-plain.ts';
 
 /** The nesting limit of the codec. */
 const MAX_DEPTH = 64;

@@ -1,6 +1,6 @@
-import { LinkedMap } from '../../base/collections/linked-map.ts';
-import type { Clock } from '../../base/core/clock.ts';
-import { encodeSessionCommand, parseSessionCommand } from '../sessions/session-command.ts';
+import type { Clock } from '../../core/clock.ts';
+import { LinkedMap } from '../../core/collections/linked-map.ts';
+import { encodeSessionCommand, parseSessionCommand } from '../../host/sessions/session-command.ts';
 import { isBatch, splitBatch } from './batch.ts';
 import type { CommandAnswer } from './call-result.ts';
 import { EVICTS_AFTER_MS } from './command-requests.ts';

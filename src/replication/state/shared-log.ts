@@ -1,9 +1,9 @@
-import { joinBytes } from '../../base/core/bytes.ts';
-import { INTERNALS } from '../../base/core/copies.ts';
-import { QuorateError } from '../../base/core/errors.ts';
-import { internalsOf } from '../log/node-internals.ts';
-import type { CommittedCommand, StateMachine } from '../log/state-machine.ts';
-import { encodeCount, SnapshotReader } from '../sessions/snapshot-reader.ts';
+import { joinBytes } from '../../core/bytes.ts';
+import { INTERNALS } from '../../core/copies.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { internalsOf } from '../../host/log/node-internals.ts';
+import type { CommittedCommand, StateMachine } from '../../host/log/state-machine.ts';
+import { encodeCount, SnapshotReader } from '../../host/sessions/snapshot-reader.ts';
 import type { CommandAnswer } from './call-result.ts';
 import type { ReplicaNode } from './replica.ts';
 

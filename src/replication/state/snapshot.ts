@@ -2,9 +2,9 @@
  * The snapshot format of a replicated state. It depends on what the state's log holds: calls, which every member runs,
  * or updates, which are the changes that the primary computed.
  */
-import { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
-import { MalformedError } from '../../base/core/errors.ts';
-import { decodeBlocks, encodeBlock } from '../../io/driver/blocks.ts';
+import { ByteReader, ByteWriter } from '../../core/codec/bytes.ts';
+import { MalformedError } from '../../core/errors.ts';
+import { decodeBlocks, encodeBlock } from '../../host/driver/blocks.ts';
 import type { Collection } from './collections/collection.ts';
 import type { ProgramVersionInfo } from './programs.ts';
 import type { Store } from './store.ts';

@@ -2,9 +2,9 @@
  * The source of `context.time` in a replicated state. The log's time is that of the last applied command. A difference
  * above `JUMP_MS` between two clocks means that one of them is wrong.
  */
-import { JUMP_MS, SteadyWallClock } from '../../base/clock/steady.ts';
-import type { Clock } from '../../base/core/clock.ts';
-import { withSkippedTime } from '../../base/waiting/index.ts';
+import { JUMP_MS, SteadyWallClock } from '../../clock/steady.ts';
+import type { Clock } from '../../core/clock.ts';
+import { withSkippedTime } from '../../core/waiting/index.ts';
 
 /**
  * The rate of the log's time, relative to real time, while it is ahead of the members' clocks. It must never go back,

@@ -2,8 +2,7 @@
  * Holds the collections of a replicated state, and runs its commands, queries and migrations on them. A command's
  * writes are recorded in `changes`, where `takeBack` rolls them back and `keep` commits them.
  */
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { StateScheduler } from './scheduler.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
 import { fieldOf, isRefused, toRefusal, requireSync, type CallResult } from './call-result.ts';
 import { ChangeLog } from './change-log.ts';
 import type { Collection, CollectionKind } from './collections/collection.ts';
@@ -17,6 +16,7 @@ import { belongsToPart, prefixOfPart } from './combine.ts';
 import type { StateCall } from './command.ts';
 import { StateContext, type QueryContext } from './context.ts';
 import { isName, type AnyState, type CollectionOf, type Collections } from './define.ts';
+import { StateScheduler } from './scheduler.ts';
 import { seal } from './seal.ts';
 import type { NamedCollection } from './snapshot.ts';
 import { WriteGuard } from './write-guard.ts';

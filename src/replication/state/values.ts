@@ -1,7 +1,7 @@
-import type { ByteReader, ByteWriter } from '../../base/codec/bytes.ts';
-import { messagePackCodec } from '../../base/codec/messagepack.ts';
-import { isBytes } from '../../base/core/bytes.ts';
-import { MalformedError } from '../../base/core/errors.ts';
+import { isBytes } from '../../core/bytes.ts';
+import type { ByteReader, ByteWriter } from '../../core/codec/bytes.ts';
+import { messagePackCodec } from '../../core/codec/messagepack.ts';
+import { MalformedError } from '../../core/errors.ts';
 
 /*
  * In commands and snapshots, a value is a type byte followed by its data. Strings and bytes are the most common, and

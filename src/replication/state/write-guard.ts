@@ -1,4 +1,4 @@
-import { isBytes } from '../../base/core/bytes.ts';
+import { isBytes } from '../../core/bytes.ts';
 
 /**
  * The budget of guarded fields for each command function, across all its calls. Guarding a field costs about a

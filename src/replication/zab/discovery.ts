@@ -1,8 +1,8 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import { endsBeforeJoin, leaderIsAlive, mayVote, tallyVotes } from '../consensus/leader-log/candidates.ts';
-import { send } from '../consensus/leader-log/context.ts';
-import { becomeLeader } from '../consensus/leader-log/leader.ts';
-import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { endsBeforeJoin, leaderIsAlive, mayVote, tallyVotes } from '../../raft/leader-log/candidates.ts';
+import { send } from '../../raft/leader-log/context.ts';
+import { becomeLeader } from '../../raft/leader-log/leader.ts';
+import { becomeFollower, randomizeElectionTimeout, voterIds } from '../../raft/leader-log/roles.ts';
 import type { AckEpoch, FollowerInfo, LeaderInfo, Vote } from './messages.ts';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.ts';
 

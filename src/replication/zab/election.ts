@@ -1,8 +1,8 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import { isEligible, leaderIsAlive, mayVote, tallyVotes } from '../consensus/leader-log/candidates.ts';
-import { send } from '../consensus/leader-log/context.ts';
-import { diskStalled } from '../consensus/leader-log/durability.ts';
-import { randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { isEligible, leaderIsAlive, mayVote, tallyVotes } from '../../raft/leader-log/candidates.ts';
+import { send } from '../../raft/leader-log/context.ts';
+import { diskStalled } from '../../raft/leader-log/durability.ts';
+import { randomizeElectionTimeout, voterIds } from '../../raft/leader-log/roles.ts';
 import { becomeElected, join, sendFollowerInfo } from './discovery.ts';
 import type { Notification, Vote } from './messages.ts';
 import { isAhead, lastZxid, newElection, ownVote, type Zab } from './state.ts';

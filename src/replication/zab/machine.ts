@@ -1,5 +1,5 @@
-import type { LeaderLogCommand, LeaderLogOutput } from '../consensus/leader-log/commands.ts';
-import { LeaderLogMachine } from '../consensus/leader-log/machine.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from '../../raft/leader-log/commands.ts';
+import { LeaderLogMachine } from '../../raft/leader-log/machine.ts';
 import type { ZabMessage } from './messages.ts';
 import { resolveOptions, type ZabOptions } from './options.ts';
 import { ZAB } from './rules.ts';

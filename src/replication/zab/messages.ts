@@ -1,8 +1,8 @@
 /** The election and discovery messages of Zab, ZooKeeper's atomic broadcast protocol. They keep ZooKeeper's names. */
-import type { NodeId } from '../../base/core/node-id.ts';
-import { count, nodeId, bool, type ParsersByType } from '../../base/core/fields.ts';
-import type { LeaderLogMessage } from '../consensus/leader-log/messages.ts';
-import { parseLogMessage } from '../consensus/leader-log/parse.ts';
+import { count, nodeId, bool, type ParsersByType } from '../../core/fields.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { LeaderLogMessage } from '../../raft/leader-log/messages.ts';
+import { parseLogMessage } from '../../raft/leader-log/parse.ts';
 
 /**
  * What Zab servers send each other. Synchronisation and broadcast use the messages of the log, whose `term` is the

@@ -1,16 +1,16 @@
-import { checkOptionKeys } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../core/options.ts';
+import type { SetByNode } from '../../host/log/log-machine-options.ts';
+import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../../host/log/log-options.ts';
+import type { AnyStateMachine, StateMachine } from '../../host/log/state-machine.ts';
+import { LeaderLogNode, type LeaderLogEvents } from '../../raft/leader-log/node/node.ts';
 import {
   FLOW_CONTROL_KEYS,
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
-} from '../consensus/leader-log/node/options.ts';
-import type { LeaderLogStatus } from '../consensus/leader-log/node/status.ts';
-import { LeaderLogNode, type LeaderLogEvents } from '../consensus/leader-log/node/node.ts';
-import { recover } from '../consensus/leader-log/recovery.ts';
-import type { SetByNode } from '../log/log-machine-options.ts';
-import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../log/log-options.ts';
-import type { AnyStateMachine, StateMachine } from '../log/state-machine.ts';
+} from '../../raft/leader-log/node/options.ts';
+import type { LeaderLogStatus } from '../../raft/leader-log/node/status.ts';
+import { recover } from '../../raft/leader-log/recovery.ts';
 import { ZabMachine } from './machine.ts';
 import { parseMessage } from './messages.ts';
 import { resolveOptions, type ZabOptions } from './options.ts';

@@ -1,5 +1,5 @@
-import { resolveLeaderLogOptions, type LeaderLogOptions } from '../consensus/leader-log/options.ts';
-import { ELECTION_TIMEOUT_MS } from '../log/log-options.ts';
+import { ELECTION_TIMEOUT_MS } from '../../host/log/log-options.ts';
+import { resolveLeaderLogOptions, type LeaderLogOptions } from '../../raft/leader-log/options.ts';
 
 /**
  * Options of a {@link ZabMachine}. There is no `electionPriority`: the server with the longest history leads, and the

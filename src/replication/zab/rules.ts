@@ -1,10 +1,10 @@
 /** Plugs Zab's election and discovery phases into the log replication code that it shares with Raft. */
-import type { NodeId } from '../../base/core/node-id.ts';
-import { isEligible, mayBeRemoved } from '../consensus/leader-log/candidates.ts';
-import { send } from '../consensus/leader-log/context.ts';
-import { notifyRemoved } from '../consensus/leader-log/membership.ts';
-import type { Protocol } from '../consensus/leader-log/protocol.ts';
-import { becomeFollower, randomizeElectionTimeout, voterIds } from '../consensus/leader-log/roles.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { isEligible, mayBeRemoved } from '../../raft/leader-log/candidates.ts';
+import { send } from '../../raft/leader-log/context.ts';
+import { notifyRemoved } from '../../raft/leader-log/membership.ts';
+import type { Protocol } from '../../raft/leader-log/protocol.ts';
+import { becomeFollower, randomizeElectionTimeout, voterIds } from '../../raft/leader-log/roles.ts';
 import { handleAckEpoch, handleFollowerInfo, handleLeaderInfo, proposeEpoch, sendLeaderInfo } from './discovery.ts';
 import { decide, handleNotification, lookForLeader, mayLookForLeader, broadcastVote } from './election.ts';
 import type { ElectionMessage, ObserverInfo } from './messages.ts';

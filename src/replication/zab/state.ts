@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { Server } from '../consensus/leader-log/context.ts';
-import { lastTerm } from '../consensus/leader-log/log.ts';
-import { blankState, type LeaderLogState } from '../consensus/leader-log/state.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { Server } from '../../raft/leader-log/context.ts';
+import { lastTerm } from '../../raft/leader-log/log.ts';
+import { blankState, type LeaderLogState } from '../../raft/leader-log/state.ts';
 import type { Vote, Zxid } from './messages.ts';
 import { resolveOptions, type ResolvedZabOptions, type ZabOptions } from './options.ts';
 

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.ts';
-import type { ReportOptions } from '../../base/core/report.ts';
-import type { Database } from '../../io/sql/database.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { ReportOptions } from '../../core/report.ts';
+import type { Database } from '../../engines/sql/database.ts';
 import type { StateClient } from '../../replication/state/client.ts';
 import type { AnyState } from '../../replication/state/define.ts';
 import type { Replica } from '../../replication/state/replica.ts';

@@ -1,4 +1,4 @@
-import { Lifetime } from '../../base/waiting/index.ts';
+import { Lifetime } from '../../core/waiting/index.ts';
 import type { AppEngine } from './app.ts';
 
 /**

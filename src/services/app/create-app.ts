@@ -1,9 +1,9 @@
-import { evictOldest } from '../../base/collections/evict.ts';
-import { INTERNALS } from '../../base/core/copies.ts';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { pickOptions } from '../../base/core/options.ts';
-import { reasonOf } from '../../base/core/reason.ts';
-import { Lifetime } from '../../base/waiting/index.ts';
+import { evictOldest } from '../../core/collections/evict.ts';
+import { INTERNALS } from '../../core/copies.ts';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { pickOptions } from '../../core/options.ts';
+import { reasonOf } from '../../core/reason.ts';
+import { Lifetime } from '../../core/waiting/index.ts';
 import type { AnyState } from '../../replication/state/define.ts';
 import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.ts';
 import type { SharedRateLimiter } from '../../traffic/resilience/fleet/shared-rate-limiter.ts';

@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { INTERNALS } from '../../base/core/copies.ts';
-import { waitAtMost } from '../../base/waiting/timeout.ts';
-import { closeAfterDrain, CLOSE_MS, DRAIN_MS, workOf } from '../../base/waiting/work.ts';
+import type { Clock } from '../../core/clock.ts';
+import { INTERNALS } from '../../core/copies.ts';
+import { waitAtMost } from '../../core/waiting/timeout.ts';
+import { closeAfterDrain, CLOSE_MS, DRAIN_MS, workOf } from '../../core/waiting/work.ts';
 import { beginDrain, drainStore } from '../coordination/drain.ts';
 import type { CoordinationStore } from '../coordination/store.ts';
 import type { Jobs } from '../jobs/jobs.ts';

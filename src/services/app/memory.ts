@@ -1,5 +1,5 @@
-import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
-import { systemClock } from '../../base/core/system.ts';
+import { checkOptionKeys, pickOptions } from '../../core/options.ts';
+import { systemClock } from '../../core/system.ts';
 import { debtAfter, prefixOf, type Charge } from '../../traffic/resilience/fleet/limit-store.ts';
 import {
   SHARED_KEYS,

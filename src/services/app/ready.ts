@@ -1,11 +1,11 @@
-import { isTemporary } from '../../base/core/error-meaning.ts';
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reasonOf } from '../../base/core/reason.ts';
-import { Reporter } from '../../base/core/report.ts';
-import { systemClock } from '../../base/core/system.ts';
-import { checkSignal, retryTemporary, withTimeout } from '../../base/waiting/index.ts';
-import { READY_TIMEOUT_MS, type ReadyOptions } from '../../replication/log/ready.ts';
+import { isTemporary } from '../../core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { reasonOf } from '../../core/reason.ts';
+import { Reporter } from '../../core/report.ts';
+import { systemClock } from '../../core/system.ts';
+import { checkSignal, retryTemporary, withTimeout } from '../../core/waiting/index.ts';
+import { READY_TIMEOUT_MS, type ReadyOptions } from '../../host/log/ready.ts';
 import { BACK_OFF } from '../engine-client/link.ts';
 import type { AppEngine, AppSettings } from './app.ts';
 

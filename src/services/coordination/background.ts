@@ -1,7 +1,7 @@
 /** Decides where the code that runs in the background on a store (sessions, watches and locks) reports problems. */
-import { isTemporary } from '../../base/core/error-meaning.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import { type LogOptions, type Report, type ReportOptions, Reporter, type Warner } from '../../base/core/report.ts';
+import { isTemporary } from '../../core/error-meaning.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { type LogOptions, type Report, type ReportOptions, Reporter, type Warner } from '../../core/report.ts';
 import { internalsOf } from './internals.ts';
 import type { CoordinationStore } from './store.ts';
 

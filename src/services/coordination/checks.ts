@@ -1,8 +1,8 @@
 /** Validates the arguments of store calls against the limits and capabilities (`caps`) of the store's engine. */
-import { checkBytes, copyBytes } from '../../base/core/bytes.ts';
-import { describeValue, InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { asRefusal } from '../../base/core/interruption.ts';
-import { byteLength } from '../../base/core/utf8.ts';
+import { checkBytes, copyBytes } from '../../core/bytes.ts';
+import { describeValue, InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { asRefusal } from '../../core/interruption.ts';
+import { byteLength } from '../../core/utf8.ts';
 import type { CoordinationStore, Guard, PutOptions, WriteOptions } from './store.ts';
 
 type Limits = Pick<CoordinationStore, 'engine' | 'caps'>;

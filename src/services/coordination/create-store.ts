@@ -1,9 +1,9 @@
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
-import { asInterruption } from '../../base/core/interruption.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { afterEffects } from '../../base/core/outcome.ts';
-import type { Report } from '../../base/core/report.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { ClosedError, isQuorateError } from '../../core/errors.ts';
+import { asInterruption } from '../../core/interruption.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { afterEffects } from '../../core/outcome.ts';
+import type { Report } from '../../core/report.ts';
 import {
   checkSignal,
   holdProcess,
@@ -12,10 +12,10 @@ import {
   withAnySignal,
   observeLease,
   Lifetime,
-} from '../../base/waiting/index.ts';
-import { closeAfterDrain } from '../../base/waiting/work.ts';
-import type { Outage } from '../../io/client/outage.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+} from '../../core/waiting/index.ts';
+import { closeAfterDrain } from '../../core/waiting/work.ts';
+import type { Outage } from '../../engines/client/outage.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { createStoreReporter, SESSION_FAILED, WATCH_FAILED, type StoreOptions } from './background.ts';
 import {
   checkKey,

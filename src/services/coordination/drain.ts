@@ -1,6 +1,6 @@
 /** Graceful shutdown of a store: the work that runs on it ends before its sessions do. */
-import { ClosedError, TimeoutError } from '../../base/core/errors.ts';
-import { CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../base/waiting/work.ts';
+import { ClosedError, TimeoutError } from '../../core/errors.ts';
+import { CLOSE_MS, DRAIN_MS, drainTogether, workOf } from '../../core/waiting/work.ts';
 import { createStoreReporter } from './background.ts';
 import { internalsOf } from './internals.ts';
 import type { CoordinationStore } from './store.ts';

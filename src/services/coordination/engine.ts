@@ -1,5 +1,5 @@
 /** The interface that a backend (etcd, Consul, Redis and others) implements to become a coordination store. */
-import type { Clock } from '../../base/core/clock.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { Entry } from './entry.ts';
 import type { Enqueued, Guard, Listing, StoreCapabilities } from './store.ts';
 import type { ChangesAfter, StoreChange } from './watches.ts';

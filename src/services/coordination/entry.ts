@@ -1,4 +1,4 @@
-import { encoder } from '../../base/core/utf8.ts';
+import { encoder } from '../../core/utf8.ts';
 
 /**
  * A key with its value and revision. `JSON.stringify` writes `key`, `text` and `revision`, the revision as a string.

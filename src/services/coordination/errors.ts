@@ -1,4 +1,4 @@
-import { QuorateError, type QuorateErrorOptions } from '../../base/core/errors.ts';
+import { QuorateError, type QuorateErrorOptions } from '../../core/errors.ts';
 import type { WriteConditions } from './engine.ts';
 import type { Guard } from './store.ts';
 

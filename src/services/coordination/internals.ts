@@ -1,8 +1,8 @@
 /** The state that the sessions, watches and recipes of a store share, and that its public interface does not show. */
 
-import { INTERNALS } from '../../base/core/copies.ts';
-import { type Report, Reporter } from '../../base/core/report.ts';
-import { Outage } from '../../io/client/outage.ts';
+import { INTERNALS } from '../../core/copies.ts';
+import { type Report, Reporter } from '../../core/report.ts';
+import { Outage } from '../../engines/client/outage.ts';
 import type { StoreOptions } from './background.ts';
 import type { StoreAccess } from './embedded/access.ts';
 import type { StoreEngine } from './engine.ts';

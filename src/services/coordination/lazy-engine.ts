@@ -1,6 +1,6 @@
 /** Implements the option `lazyConnect`, with which a store opens at once and connects to its server on first use. */
-import { asRefusal } from '../../base/core/interruption.ts';
-import { unlessAborted, withAnySignal, Lifetime } from '../../base/waiting/index.ts';
+import { asRefusal } from '../../core/interruption.ts';
+import { unlessAborted, withAnySignal, Lifetime } from '../../core/waiting/index.ts';
 import type { StoreEngine } from './engine.ts';
 
 /** What a store must know about an engine before it has connected. */

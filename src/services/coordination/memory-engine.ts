@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { checkOptionKeys } from '../../base/core/options.ts';
-import { systemClock } from '../../base/core/system.ts';
-import { WakeablePause } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { checkOptionKeys } from '../../core/options.ts';
+import { systemClock } from '../../core/system.ts';
+import { WakeablePause } from '../../core/waiting/index.ts';
 import { lowerBound } from '../../replication/state/collections/sorted-keys.ts';
 import type { StoreOptions } from './background.ts';
 import { EngineStore, STORE_KEYS } from './create-store.ts';

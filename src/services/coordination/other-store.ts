@@ -1,8 +1,8 @@
 /** Keeps one PostgreSQL database from getting stores of both `connectPostgres` and `sqlStore` by mistake. */
-import { QuorateError } from '../../base/core/errors.ts';
-import type { Warner } from '../../base/core/report.ts';
-import { isForbidden } from '../../io/sql/errors.ts';
-import type { Row } from '../../io/sql/query.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { Warner } from '../../core/report.ts';
+import { isForbidden } from '../../engines/sql/errors.ts';
+import type { Row } from '../../engines/sql/query.ts';
 
 /** Describes the PostgreSQL store that is being opened. */
 export interface StoreTarget {

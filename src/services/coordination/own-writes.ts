@@ -1,4 +1,4 @@
-import { linkAbort } from '../../base/waiting/index.ts';
+import { linkAbort } from '../../core/waiting/index.ts';
 import type { Listing } from './store.ts';
 
 /** A write by this process: a put with its revision, or a delete. */

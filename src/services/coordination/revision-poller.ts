@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { onAbort, sleepInBackground } from '../../base/waiting/index.ts';
-import { outsideTrace } from '../../io/requests/traced.ts';
+import type { Clock } from '../../core/clock.ts';
+import { onAbort, sleepInBackground } from '../../core/waiting/index.ts';
+import { outsideTrace } from '../../host/requests/traced.ts';
 
 /** Options of {@link RevisionPoller}. */
 export interface RevisionPollerOptions {

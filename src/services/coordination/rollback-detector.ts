@@ -1,5 +1,5 @@
-import { QuorateError } from '../../base/core/errors.ts';
-import type { Report } from '../../base/core/report.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { Report } from '../../core/report.ts';
 
 const DEFAULT_CONSEQUENCES = 'tokens and ids may repeat; create a new Fence, and check for duplicate ids';
 

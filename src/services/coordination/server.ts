@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { Lifetime } from '../../base/waiting/index.ts';
-import type { EngineTlsOptions } from '../../io/client/tls.ts';
+import type { Clock } from '../../core/clock.ts';
+import { Lifetime } from '../../core/waiting/index.ts';
+import type { EngineTlsOptions } from '../../engines/client/tls.ts';
 import type { StoreOptions } from './background.ts';
 import { EngineStore } from './create-store.ts';
 import type { StoreEngine } from './engine.ts';

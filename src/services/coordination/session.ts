@@ -1,10 +1,10 @@
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
-import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
-import { asInterruption } from '../../base/core/interruption.ts';
-import { checkNumber } from '../../base/core/options.ts';
-import { reasonOf } from '../../base/core/reason.ts';
-import type { Report, ReportOptions } from '../../base/core/report.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { isInstance, sharedSymbol } from '../../core/copies.ts';
+import { ClosedError, isQuorateError } from '../../core/errors.ts';
+import { asInterruption } from '../../core/interruption.ts';
+import { checkNumber } from '../../core/options.ts';
+import { reasonOf } from '../../core/reason.ts';
+import type { Report, ReportOptions } from '../../core/report.ts';
 import {
   backOffMs,
   onDeadline,
@@ -12,12 +12,12 @@ import {
   holdProcessUntil,
   withTimeout,
   Lifetime,
-} from '../../base/waiting/index.ts';
-import { outsideTrace } from '../../io/requests/traced.ts';
-import { markAsMaintenance } from '../../io/client/engine-calls.ts';
-import { throttleReports } from '../../io/client/errors.ts';
-import type { Outage } from '../../io/client/outage.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+} from '../../core/waiting/index.ts';
+import { markAsMaintenance } from '../../engines/client/engine-calls.ts';
+import { throttleReports } from '../../engines/client/errors.ts';
+import type { Outage } from '../../engines/client/outage.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
+import { outsideTrace } from '../../host/requests/traced.ts';
 import { reportUnlessOutage } from './background.ts';
 import type { EngineSession } from './engine.ts';
 import { SessionLostError } from './errors.ts';

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.ts';
-import type { ReportOptions } from '../../base/core/report.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { ReportOptions } from '../../core/report.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import type { Entry } from './entry.ts';
 import type { Session, SessionOptions } from './session.ts';
 

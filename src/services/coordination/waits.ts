@@ -1,8 +1,8 @@
 /** Timeout, retry and backoff helpers for calls on a store. */
-import { isTemporary } from '../../base/core/error-meaning.ts';
-import { isQuorateError, TimeoutError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import type { Report, Warner } from '../../base/core/report.ts';
+import { isTemporary } from '../../core/error-meaning.ts';
+import { isQuorateError, TimeoutError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import type { Report, Warner } from '../../core/report.ts';
 import {
   backOffMs,
   checkSignal,
@@ -11,9 +11,9 @@ import {
   retryTemporary,
   withTimeout,
   type RetryOptions,
-} from '../../base/waiting/index.ts';
-import { throttleReports } from '../../io/client/errors.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+} from '../../core/waiting/index.ts';
+import { throttleReports } from '../../engines/client/errors.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { internalsOf } from './internals.ts';
 import type { CoordinationStore } from './store.ts';
 

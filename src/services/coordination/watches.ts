@@ -1,8 +1,8 @@
 /** Implements `store.watch` on top of what an engine offers: a change history, pushed changes, or polling. */
-import type { Clock } from '../../base/core/clock.ts';
-import { sharedSymbol } from '../../base/core/copies.ts';
-import type { Report } from '../../base/core/report.ts';
-import { WakeablePause } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { sharedSymbol } from '../../core/copies.ts';
+import type { Report } from '../../core/report.ts';
+import { WakeablePause } from '../../core/waiting/index.ts';
 import type { StoreEngine } from './engine.ts';
 import { OwnWrites } from './own-writes.ts';
 import type { CoordinationStore, Listing, WatchEvent } from './store.ts';

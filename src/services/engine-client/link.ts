@@ -2,13 +2,13 @@
  * The client layer that jobs and streams share. A `Link` wraps a storage engine with retries and timeouts, and closes
  * the workers and consumers that use it.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
-import { ClosedError, isQuorateError } from '../../base/core/errors.ts';
-import { checkNumber } from '../../base/core/options.ts';
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
-import { systemRandomId, systemRandom, systemClock } from '../../base/core/system.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isTemporary, meaningOf } from '../../core/error-meaning.ts';
+import { ClosedError, isQuorateError } from '../../core/errors.ts';
+import { checkNumber } from '../../core/options.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
+import { type Report, type ReportOptions, Reporter } from '../../core/report.ts';
+import { systemRandomId, systemRandom, systemClock } from '../../core/system.ts';
 import {
   checkSignal,
   exponentialMs,
@@ -17,11 +17,11 @@ import {
   withAnySignal,
   withTimeout,
   Lifetime,
-} from '../../base/waiting/index.ts';
-import { closeAfterDrain, CLOSE_MS } from '../../base/waiting/work.ts';
-import { AdaptiveTimeout } from '../../io/client/adaptive-timeout.ts';
-import { UnconfirmedError, throttleReports } from '../../io/client/errors.ts';
-import { Outage } from '../../io/client/outage.ts';
+} from '../../core/waiting/index.ts';
+import { closeAfterDrain, CLOSE_MS } from '../../core/waiting/work.ts';
+import { AdaptiveTimeout } from '../../engines/client/adaptive-timeout.ts';
+import { UnconfirmedError, throttleReports } from '../../engines/client/errors.ts';
+import { Outage } from '../../engines/client/outage.ts';
 
 /** The part of an engine that a {@link Link} uses. `caps.wakes` is true if the engine sends change notifications. */
 interface LinkedEngine {

@@ -1,5 +1,5 @@
 /** Helpers for the administrative calls of jobs and streams. */
-import { QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../core/errors.ts';
 
 /** How many count queries run concurrently. Kept low, because workers and consumers need connections too. */
 const CONCURRENCY = 4;

@@ -1,16 +1,16 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { checkNumber, pickOptions } from '../../base/core/options.ts';
-import { waitAtMost, withTimeout, Lifetime } from '../../base/waiting/index.ts';
-import { checkServerOptions } from '../../io/client/settings.ts';
-import type { EngineTlsOptions } from '../../io/client/tls.ts';
-import { checkUrl } from '../../io/client/url.ts';
-import type { Connections } from '../../io/sql/table-access.ts';
-import { Database } from '../../io/sql/database.ts';
-import { poolStateOf, connectOnce, registerPool, type Connect } from '../../io/sql/pools.ts';
-import { loadPostgres, PostgresClient } from '../../io/sql/postgres-client.ts';
-import { readPostgresUrl } from '../../io/sql/postgres-url.ts';
-import { drainStatements } from '../../io/sql/pool-share.ts';
-import { SharedListener } from '../../io/sql/shared-listen.ts';
+import type { Clock } from '../../core/clock.ts';
+import { checkNumber, pickOptions } from '../../core/options.ts';
+import { waitAtMost, withTimeout, Lifetime } from '../../core/waiting/index.ts';
+import { checkServerOptions } from '../../engines/client/settings.ts';
+import type { EngineTlsOptions } from '../../engines/client/tls.ts';
+import { checkUrl } from '../../engines/client/url.ts';
+import { Database } from '../../engines/sql/database.ts';
+import { drainStatements } from '../../engines/sql/pool-share.ts';
+import { poolStateOf, connectOnce, registerPool, type Connect } from '../../engines/sql/pools.ts';
+import { loadPostgres, PostgresClient } from '../../engines/sql/postgres-client.ts';
+import { readPostgresUrl } from '../../engines/sql/postgres-url.ts';
+import { SharedListener } from '../../engines/sql/shared-listen.ts';
+import type { Connections } from '../../engines/sql/table-access.ts';
 import type { LinkOptions } from './link.ts';
 
 /** How long `close` waits for aborted statements to stop on the server. */

@@ -1,5 +1,5 @@
-import { checkFunction } from '../../base/core/options.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import { checkFunction } from '../../core/options.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
 
 /**
  * Checks the option `query` of a call that has the key. The types accept `query: undefined`, which would otherwise

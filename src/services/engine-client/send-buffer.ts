@@ -1,4 +1,4 @@
-import { OverloadedError } from '../../base/core/errors.ts';
+import { OverloadedError } from '../../core/errors.ts';
 
 const MAX_ITEMS = 100_000;
 

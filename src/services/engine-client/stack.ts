@@ -1,7 +1,7 @@
 /** Prepares the stack of a handler's error for storage, so that the status page can show it in another process. */
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { isError } from '../../base/core/reason.ts';
-import { storableReason } from '../../io/sql/table.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { isError } from '../../core/reason.ts';
+import { storableReason } from '../../engines/sql/table.ts';
 
 /** The message is stored elsewhere, so it must not crowd out the frames. */
 const MAX_HEADING_LENGTH = 120;

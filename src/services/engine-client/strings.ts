@@ -1,6 +1,6 @@
-import { checkStorable, stringifyStored } from '../../base/codec/stored-json.ts';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { byteLength } from '../../base/core/utf8.ts';
+import { checkStorable, stringifyStored } from '../../core/codec/stored-json.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { byteLength } from '../../core/utf8.ts';
 import { toJsonText } from '../../traffic/rpc/json.ts';
 
 /** The longest id or key that every engine can store. */

@@ -1,6 +1,6 @@
-import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.ts';
-import { TimeoutError } from '../../base/core/errors.ts';
-import { Batch, checkSignal, waitAtMost } from '../../base/waiting/index.ts';
+import { isOwnTimeout, withCallerStack } from '../../core/caller-stack.ts';
+import { TimeoutError } from '../../core/errors.ts';
+import { Batch, checkSignal, waitAtMost } from '../../core/waiting/index.ts';
 import { SendBuffer } from '../engine-client/send-buffer.ts';
 import { deliver, fail, keysOf, type AddResults, type AddRequest } from './delivery.ts';
 import type { NewJob } from './engine.ts';

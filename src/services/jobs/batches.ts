@@ -1,6 +1,6 @@
 /** Applies a change to any number of jobs, in batches that an engine accepts. */
-import { checkList } from '../../base/core/options.ts';
-import { asOneCall } from '../../base/core/outcome.ts';
+import { checkList } from '../../core/options.ts';
+import { asOneCall } from '../../core/outcome.ts';
 import { checkLabel } from '../engine-client/strings.ts';
 import { MAX_BATCH } from './engine.ts';
 

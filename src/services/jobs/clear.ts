@@ -2,8 +2,8 @@
  * Implements `Queue.clear`. Workers prefetch jobs: they claim a few before they can start them. Engines list a
  * prefetched job as running, but `clear` must treat it as waiting.
  */
-import { asOneCall } from '../../base/core/outcome.ts';
-import { sleep } from '../../base/waiting/index.ts';
+import { asOneCall } from '../../core/outcome.ts';
+import { sleep } from '../../core/waiting/index.ts';
 import { batchesOf, countChanged } from './batches.ts';
 import type { JobState, StoredJob } from './engine.ts';
 import { RETURN_TIMEOUT_MS, type JobsLink } from './link.ts';

@@ -1,5 +1,5 @@
-import { evictOldest } from '../../base/collections/evict.ts';
-import type { Warner } from '../../base/core/report.ts';
+import { evictOldest } from '../../core/collections/evict.ts';
+import type { Warner } from '../../core/report.ts';
 import type { QueueOptions, QueueRules } from './rules.ts';
 
 /** The options of a queue that only its workers apply. */

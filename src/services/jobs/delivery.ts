@@ -1,6 +1,6 @@
 /** Sends batched `add` requests to the job engine, and hands each caller its own result or error. */
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
 import { shareRequest } from '../engine-client/send-buffer.ts';
 import type { NewJob, UpsertedJob } from './engine.ts';
 import type { JobsLink } from './link.ts';

@@ -1,15 +1,15 @@
 /** Turns an input and its options into a validated job that is ready to be added (a draft). */
-import type { Clock } from '../../base/core/clock.ts';
-import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkList, checkNumber } from '../../base/core/options.ts';
-import type { StandardSchema } from '../../base/core/standard-schema.ts';
-import { LIKELY_TIMESTAMP_MS } from '../../base/waiting/retry-decision.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isInstance, sharedSymbol } from '../../core/copies.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { checkList, checkNumber } from '../../core/options.ts';
+import type { StandardSchema } from '../../core/standard-schema.ts';
+import { LIKELY_TIMESTAMP_MS } from '../../core/waiting/retry-decision.ts';
+import { checkLabel, encode } from '../engine-client/strings.ts';
 import { weightOfJob } from './adder.ts';
 import { MAX_BATCH, MAX_TEXT_BYTES, type NewJob } from './engine.ts';
 import type { JobsLink } from './link.ts';
 import { MAX_MS, type QueueRules } from './rules.ts';
-import { checkLabel, encode } from '../engine-client/strings.ts';
 import { parseInput, type Meta } from './values.ts';
 
 /**

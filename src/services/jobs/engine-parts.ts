@@ -1,6 +1,6 @@
 /** Types and helpers shared by the built-in engines. */
-import type { CallOptions } from '../../io/requests/call-options.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import type { CancelMode, JobEngine, JobPage, Settlement, StoredJob, UpsertedJob } from './engine.ts';
 
 type Methods = Required<Omit<InternalEngine, 'name' | 'caps'>>;

@@ -2,10 +2,10 @@
  * The interface that a storage backend implements for job queues. Workers lease jobs with a claim, and then send
  * settlements, which renew the lease or report the result.
  */
-import type { Cancel } from '../../base/core/clock.ts';
-import { QuorateError } from '../../base/core/errors.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import type { Cancel } from '../../core/clock.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import type { JobCapabilities } from './capabilities.ts';
 
 /**

@@ -1,8 +1,8 @@
 /** The calls of a queue that run in the user's transaction. They are never retried, and never wait for a worker. */
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkSignal } from '../../base/waiting/index.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkSignal } from '../../core/waiting/index.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { requireQuery } from '../engine-client/query.ts';
 import { outcomeOfResult } from './attempt-result.ts';
 import { countChanged } from './batches.ts';

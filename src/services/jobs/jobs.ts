@@ -1,11 +1,11 @@
-import { INTERNALS } from '../../base/core/copies.ts';
-import { checkOptionKeys } from '../../base/core/options.ts';
-import type { SchemaInput, SchemaOutput, StandardSchema } from '../../base/core/standard-schema.ts';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
+import { INTERNALS } from '../../core/copies.ts';
+import { checkOptionKeys } from '../../core/options.ts';
+import type { SchemaInput, SchemaOutput, StandardSchema } from '../../core/standard-schema.ts';
+import { checkCallOptions, type CallOptions } from '../../host/requests/call-options.ts';
+import { LINK_KEYS } from '../engine-client/link.ts';
 import { Adder } from './adder.ts';
 import { QueueDefinitions } from './definitions.ts';
 import type { JobEngine } from './engine.ts';
-import { LINK_KEYS } from '../engine-client/link.ts';
 import { JobsLink, type JobsOptions } from './link.ts';
 import { Queue } from './queue.ts';
 import { resolveQueueRules, type QueueOptions } from './rules.ts';

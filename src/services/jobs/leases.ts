@@ -2,8 +2,8 @@
  * Lease renewal for a worker. Each attempt at a job is a `JobRun`, which holds a lease on the job until its result is
  * stored or the lease is lost.
  */
-import { reasonOf } from '../../base/core/reason.ts';
-import type { Report } from '../../base/core/report.ts';
+import { reasonOf } from '../../core/reason.ts';
+import type { Report } from '../../core/report.ts';
 import {
   Batch,
   Deadlines,
@@ -11,10 +11,10 @@ import {
   sleepInBackground,
   retryForever,
   onLeaseSkip,
-} from '../../base/waiting/index.ts';
-import { markAsMaintenance } from '../../io/client/engine-calls.ts';
-import type { Claim, Claimed, Exchanged, Settlement } from './engine.ts';
+} from '../../core/waiting/index.ts';
+import { markAsMaintenance } from '../../engines/client/engine-calls.ts';
 import { ATTEMPT_MS, BACK_OFF } from '../engine-client/link.ts';
+import type { Claim, Claimed, Exchanged, Settlement } from './engine.ts';
 import type { JobsLink } from './link.ts';
 import { leaseLost, type JobRun } from './run.ts';
 import { maxBatchOf } from './values.ts';

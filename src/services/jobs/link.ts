@@ -1,4 +1,4 @@
-import { waitAtMost } from '../../base/waiting/index.ts';
+import { waitAtMost } from '../../core/waiting/index.ts';
 import { Link as EngineLink, type LinkOptions } from '../engine-client/link.ts';
 import type { InternalEngine } from './engine-parts.ts';
 import type { PrefetchBuffer } from './prefetch.ts';

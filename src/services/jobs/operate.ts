@@ -1,13 +1,13 @@
 /** Administrative actions on queues and jobs, shared by the CLI and the inspection page. */
-import type { Clock } from '../../base/core/clock.ts';
-import { QuorateError } from '../../base/core/errors.ts';
-import { asOneCall } from '../../base/core/outcome.ts';
-import { withTimeout } from '../../base/waiting/index.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+import type { Clock } from '../../core/clock.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { asOneCall } from '../../core/outcome.ts';
+import { withTimeout } from '../../core/waiting/index.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { unknownNameError } from '../engine-client/operate.ts';
 import { batchesOf } from './batches.ts';
-import { CANCELLED_OUTCOME, MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.ts';
 import type { InternalEngine } from './engine-parts.ts';
+import { CANCELLED_OUTCOME, MAX_BATCH, type JobPage, type JobState, type StoredJob } from './engine.ts';
 import { type WaitReason } from './health.ts';
 import type { Jobs } from './jobs.ts';
 import type { Queue } from './queue.ts';

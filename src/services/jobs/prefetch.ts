@@ -2,9 +2,9 @@
  * Prefetching lets a worker claim more jobs than it has slots, so that a freed slot is refilled without a round trip.
  * Each claimed job is a `JobRun`: one attempt at that job.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import { checkNumber } from '../../base/core/options.ts';
-import { soon } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { checkNumber } from '../../core/options.ts';
+import { soon } from '../../core/waiting/index.ts';
 import type { Claimed, JobLimits } from './engine.ts';
 import type { JobRun } from './run.ts';
 

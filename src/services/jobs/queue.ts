@@ -1,11 +1,12 @@
-import type { UnlessMethods } from '../../base/codec/stored-json.ts';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { checkHandler } from '../../base/core/callback-results.ts';
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { checkSignal } from '../../base/waiting/index.ts';
-import { checkCallOptions, type CallOptions } from '../../io/requests/call-options.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import { checkHandler } from '../../core/callback-results.ts';
+import type { UnlessMethods } from '../../core/codec/stored-json.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
+import { checkSignal } from '../../core/waiting/index.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
+import { checkCallOptions, type CallOptions } from '../../host/requests/call-options.ts';
+import { checkLabel } from '../engine-client/strings.ts';
 import { toAddedJob, type AddedJob } from './added-job.ts';
 import type { Adder } from './adder.ts';
 import { batchesOf, countChanged } from './batches.ts';
@@ -41,10 +42,9 @@ import { QueueSchedules, type RunningSchedule } from './schedules/in-queue.ts';
 import type { ScheduleInfo } from './schedules/record.ts';
 import { freeIds } from './sweeper.ts';
 import { traceAdd } from './traced.ts';
-import { checkLabel } from '../engine-client/strings.ts';
 import { infoOf, type JobInfo } from './values.ts';
-import { Worker } from './worker.ts';
 import type { WorkerOptions } from './worker-options.ts';
+import { Worker } from './worker.ts';
 
 /** Options for storing jobs, in `add` and `addMany`. */
 export interface SendOptions extends CallOptions {

@@ -2,10 +2,10 @@
  * Implements `Queue.remove` and `Queue.retry`. An engine may only flag a running job as cancelled, and answer `marked`,
  * so both calls may have to wait for the job's handler to stop.
  */
-import { isQuorateError } from '../../base/core/errors.ts';
-import { afterEffects } from '../../base/core/outcome.ts';
-import { createAsyncStorage } from '../../base/core/system.ts';
-import { GRACE_MS } from '../../base/waiting/runner.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { afterEffects } from '../../core/outcome.ts';
+import { createAsyncStorage } from '../../core/system.ts';
+import { GRACE_MS } from '../../core/waiting/runner.ts';
 import type { StoredJob } from './engine.ts';
 import type { JobsLink } from './link.ts';
 import { getResultPoller } from './results.ts';

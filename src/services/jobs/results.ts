@@ -1,6 +1,6 @@
 /** Implements `Queue.result`: polls the engine until the awaited jobs have finished. */
-import { isTemporary } from '../../base/core/error-meaning.ts';
-import { OverloadedError, QuorateError } from '../../base/core/errors.ts';
+import { isTemporary } from '../../core/error-meaning.ts';
+import { OverloadedError, QuorateError } from '../../core/errors.ts';
 import {
   backOffMs,
   recordLastError,
@@ -9,10 +9,10 @@ import {
   withTimeout,
   onAbort,
   sleepInBackground,
-} from '../../base/waiting/index.ts';
-import { outsideTrace } from '../../io/requests/traced.ts';
-import { MAX_BATCH, type JobState, type StoredJob } from './engine.ts';
+} from '../../core/waiting/index.ts';
+import { outsideTrace } from '../../host/requests/traced.ts';
 import { BACK_OFF } from '../engine-client/link.ts';
+import { MAX_BATCH, type JobState, type StoredJob } from './engine.ts';
 import type { JobsLink } from './link.ts';
 import { decode, failedError, type Outcome } from './values.ts';
 

@@ -1,9 +1,9 @@
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import type { Warner } from '../../base/core/report.ts';
-import { checkSchema, type StandardSchema } from '../../base/core/standard-schema.ts';
-import { checkMaxStuck } from '../../base/waiting/runner.ts';
-import type { JobLimits, JobRate } from './engine.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import type { Warner } from '../../core/report.ts';
+import { checkSchema, type StandardSchema } from '../../core/standard-schema.ts';
+import { checkMaxStuck } from '../../core/waiting/runner.ts';
 import { checkName } from '../engine-client/strings.ts';
+import type { JobLimits, JobRate } from './engine.ts';
 
 /** How long finished jobs are kept. A kept job can be read, and its id cannot be added again. */
 export interface Retention {

@@ -1,10 +1,10 @@
-import { QuorateError } from '../../base/core/errors.ts';
-import { writeObserved } from '../../base/waiting/index.ts';
-import { Attempt } from '../../base/waiting/runner.ts';
-import { MAX_TEXT_BYTES, type CancelMode, type ChildOutcome, type Settlement, type StoredJob } from './engine.ts';
-import type { HeldJob } from './engine-parts.ts';
-import type { JobsLink } from './link.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { writeObserved } from '../../core/waiting/index.ts';
+import { Attempt } from '../../core/waiting/runner.ts';
 import { encode } from '../engine-client/strings.ts';
+import type { HeldJob } from './engine-parts.ts';
+import { MAX_TEXT_BYTES, type CancelMode, type ChildOutcome, type Settlement, type StoredJob } from './engine.ts';
+import type { JobsLink } from './link.ts';
 import { decode, failedError, weightOf, type Meta, type Outcome } from './values.ts';
 
 /** A {@link Job} as a worker passes it to its handler. */

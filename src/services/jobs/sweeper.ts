@@ -1,8 +1,8 @@
 /** Deletes finished jobs that exceed a queue's retention limits (its `keep` option). */
-import { QuorateError } from '../../base/core/errors.ts';
-import { type Report, Reporter } from '../../base/core/report.ts';
-import { sleepInBackground, WakeablePause } from '../../base/waiting/index.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { type Report, Reporter } from '../../core/report.ts';
+import { sleepInBackground, WakeablePause } from '../../core/waiting/index.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
 import { MAX_BATCH } from './engine.ts';
 import type { JobsLink } from './link.ts';
 import { MAX_COUNT, type QueueRules, type Retention } from './rules.ts';

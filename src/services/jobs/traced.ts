@@ -1,4 +1,4 @@
-import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.ts';
+import { trace, tracingChannel, type TracedWork } from '../../host/requests/traced.ts';
 import type { NewJob } from './engine.ts';
 import type { JobRun } from './run.ts';
 import { decode, type Meta } from './values.ts';

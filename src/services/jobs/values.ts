@@ -1,9 +1,9 @@
 /** Encodes and decodes the JSON strings that an engine stores with a job: its input, metadata and outcome. */
-import { parseStored, validateStored } from '../../base/codec/stored-json.ts';
-import { QuorateError } from '../../base/core/errors.ts';
-import { isError, reasonWithCauses } from '../../base/core/reason.ts';
-import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.ts';
-import { byteLength } from '../../base/core/utf8.ts';
+import { parseStored, validateStored } from '../../core/codec/stored-json.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { isError, reasonWithCauses } from '../../core/reason.ts';
+import { describeIssues, type StandardSchema } from '../../core/standard-schema.ts';
+import { byteLength } from '../../core/utf8.ts';
 import { MAX_BATCH, MAX_CALL_BYTES, type JobState, type StoredJob } from './engine.ts';
 
 /** Why an attempt failed. */

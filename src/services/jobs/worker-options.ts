@@ -1,6 +1,6 @@
 /** The options of a worker, and what it reports. */
-import type { HistogramStatus } from '../../base/core/histogram.ts';
-import type { LogOptions } from '../../base/core/report.ts';
+import type { HistogramStatus } from '../../core/histogram.ts';
+import type { LogOptions } from '../../core/report.ts';
 
 /** The job that a failure belongs to. */
 export interface FailedJob {

@@ -1,7 +1,7 @@
-import { ClosedError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { Histogram } from '../../base/core/histogram.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { type Report, Reporter } from '../../base/core/report.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../core/errors.ts';
+import { Histogram } from '../../core/histogram.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { type Report, Reporter } from '../../core/report.ts';
 import {
   expectWork,
   holdProcess,
@@ -12,14 +12,22 @@ import {
   observeLease,
   observeRetry,
   Lifetime,
-} from '../../base/waiting/index.ts';
-import { drain, Runner } from '../../base/waiting/runner.ts';
-import { decideRetry } from '../../base/waiting/retry-decision.ts';
-import { addWork } from '../../base/waiting/work.ts';
-import { outsideTrace } from '../../io/requests/traced.ts';
+} from '../../core/waiting/index.ts';
+import { decideRetry } from '../../core/waiting/retry-decision.ts';
+import { drain, Runner } from '../../core/waiting/runner.ts';
+import { addWork } from '../../core/waiting/work.ts';
+import { outsideTrace } from '../../host/requests/traced.ts';
+import { BACK_OFF } from '../engine-client/link.ts';
+import {
+  CANCELLED,
+  CANCELLED_UNSTARTED,
+  REQUEUED,
+  RETURNED,
+  successResult,
+  type AttemptResult,
+} from './attempt-result.ts';
 import { MAX_BATCH, type Claim, type Claimed, type JobLimits } from './engine.ts';
 import { Leases } from './leases.ts';
-import { BACK_OFF } from '../engine-client/link.ts';
 import type { JobsLink } from './link.ts';
 import { PrefetchBuffer, effectivePrefetch } from './prefetch.ts';
 import { runInJobContext } from './removal.ts';
@@ -29,14 +37,6 @@ import { ScheduleDispatcher } from './schedules/dispatcher.ts';
 import { Sweeper } from './sweeper.ts';
 import { traceAttempt } from './traced.ts';
 import { decode, serializeFailure, outcomeOf, parseInput } from './values.ts';
-import {
-  CANCELLED,
-  CANCELLED_UNSTARTED,
-  REQUEUED,
-  RETURNED,
-  successResult,
-  type AttemptResult,
-} from './attempt-result.ts';
 import type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from './worker-options.ts';
 
 const BUCKET_BOUNDS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];

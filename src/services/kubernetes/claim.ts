@@ -1,6 +1,6 @@
 /** Acquires, renews and releases a Kubernetes Lease object by compare-and-swap. */
-import { QuorateError } from '../../base/core/errors.ts';
-import { systemRandomId } from '../../base/core/system.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { systemRandomId } from '../../core/system.ts';
 import { heldSpec, isSameSecond, releasedSpec, type Lease } from './lease.ts';
 import type { RemoteLease } from './remote-lease.ts';
 

@@ -1,7 +1,7 @@
-import { isTemporary } from '../../base/core/error-meaning.ts';
-import type { Report } from '../../base/core/report.ts';
-import { recordLastError, sleep, WakeablePause, holdProcessUntil } from '../../base/waiting/index.ts';
-import { throttleReports } from '../../io/client/errors.ts';
+import { isTemporary } from '../../core/error-meaning.ts';
+import type { Report } from '../../core/report.ts';
+import { recordLastError, sleep, WakeablePause, holdProcessUntil } from '../../core/waiting/index.ts';
+import { throttleReports } from '../../engines/client/errors.ts';
 import { LocalLockQueue } from '../coordination/recipes/local-queue.ts';
 import { withLockOptions, type LockOptions } from '../coordination/waits.ts';
 import { LeaseClaim } from './claim.ts';

@@ -1,9 +1,9 @@
-import { ClosedError, QuorateError } from '../../base/core/errors.ts';
-import { asRefusal } from '../../base/core/interruption.ts';
-import type { Report } from '../../base/core/report.ts';
-import { after, sleep, holdProcessUntil, withAnySignal, withTimeout, Lifetime } from '../../base/waiting/index.ts';
-import { throttleReports } from '../../io/client/errors.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+import { ClosedError, QuorateError } from '../../core/errors.ts';
+import { asRefusal } from '../../core/interruption.ts';
+import type { Report } from '../../core/report.ts';
+import { after, sleep, holdProcessUntil, withAnySignal, withTimeout, Lifetime } from '../../core/waiting/index.ts';
+import { throttleReports } from '../../engines/client/errors.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
 import type { Grant } from '../coordination/recipes/grant.ts';
 import { TermLoop } from '../coordination/recipes/term-loop.ts';

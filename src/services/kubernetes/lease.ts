@@ -2,9 +2,9 @@
  * Types and pure functions for the Kubernetes Lease object (`coordination.k8s.io/v1`): parsing it, and building the
  * specs that acquire, renew and release it.
  */
-import { describeValue, MalformedError, QuorateError } from '../../base/core/errors.ts';
-import { isCount } from '../../base/core/parsing.ts';
-import { dateAt } from '../../base/core/system.ts';
+import { describeValue, MalformedError, QuorateError } from '../../core/errors.ts';
+import { isCount } from '../../core/parsing.ts';
+import { dateAt } from '../../core/system.ts';
 
 /** The fields of a Lease that an election reads and writes. */
 interface LeaseSpec {

@@ -1,5 +1,5 @@
-import { holdProcessUntil } from '../../base/waiting/index.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+import { holdProcessUntil } from '../../core/waiting/index.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
 import { runWithGrant, type Grant } from '../coordination/recipes/grant.ts';
 import { signalOf, type LockOptions } from '../coordination/waits.ts';

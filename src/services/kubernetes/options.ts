@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { retryAfterOf } from '../../base/core/reason.ts';
-import { type Report, type ReportOptions, Reporter, type Warner } from '../../base/core/report.ts';
-import { systemRandom } from '../../base/core/system.ts';
-import { backOffMs } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { retryAfterOf } from '../../core/reason.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../../core/report.ts';
+import { systemRandom } from '../../core/system.ts';
+import { backOffMs } from '../../core/waiting/index.ts';
 import { checkLabel } from '../../traffic/kubernetes/calls.ts';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
 import { podName } from './node.ts';

@@ -1,6 +1,6 @@
-import { isTemporary } from '../../base/core/error-meaning.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import { dateAt } from '../../base/core/system.ts';
+import { isTemporary } from '../../core/error-meaning.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { dateAt } from '../../core/system.ts';
 import type { ApiCall } from '../../traffic/kubernetes/calls.ts';
 import type { KubernetesClient } from '../../traffic/kubernetes/client.ts';
 import { KubernetesError } from '../../traffic/kubernetes/errors.ts';

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import { output, write } from '../../replication/consensus/leader-log/context.ts';
-import { lastIndexOfTerm, lastTerm, termAt } from '../../replication/consensus/leader-log/log.ts';
-import { acknowledgedMarker } from '../../replication/log/markers.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { acknowledgedMarker } from '../../host/log/markers.ts';
+import { output, write } from '../../raft/leader-log/context.ts';
+import { lastIndexOfTerm, lastTerm, termAt } from '../../raft/leader-log/log.ts';
 import type { FailoverOutput } from './messages.ts';
 import type { PrimaryBackupServer, PrimaryBackupState } from './state.ts';
 

@@ -1,9 +1,9 @@
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { applyRedirect } from '../../io/driver/member-addresses.ts';
-import type { Member } from '../../io/driver/members.ts';
-import { membersIn } from '../../replication/consensus/leader-log/configuration.ts';
-import { currentConfiguration } from '../../replication/consensus/leader-log/state.ts';
-import { seeRecoveryGuide } from '../../replication/log/log-errors.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import { applyRedirect } from '../../host/driver/member-addresses.ts';
+import type { Member } from '../../host/driver/members.ts';
+import { seeRecoveryGuide } from '../../host/log/log-errors.ts';
+import { membersIn } from '../../raft/leader-log/configuration.ts';
+import { currentConfiguration } from '../../raft/leader-log/state.ts';
 import type { Settings } from './node-options.ts';
 import { MAX_ENDS, type EpochRecord } from './record.ts';
 import type { PrimaryBackupState } from './state.ts';

@@ -1,4 +1,4 @@
-import { formatClusterId, stampOf } from '../../replication/log/cluster-id.ts';
+import { formatClusterId, stampOf } from '../../host/log/cluster-id.ts';
 import type { EpochRecord } from './record.ts';
 import type { PrimaryBackupState } from './state.ts';
 

@@ -1,8 +1,8 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import { lastTerm } from '../../replication/consensus/leader-log/log.ts';
-import { isReplication, type LeaderLogMessage } from '../../replication/consensus/leader-log/messages.ts';
-import { createDivergenceChecks } from '../../replication/consensus/leader-log/node/divergence-checks.ts';
-import type { DivergenceChecks } from '../../replication/log/divergence-detector.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { DivergenceChecks } from '../../host/log/divergence-detector.ts';
+import { lastTerm } from '../../raft/leader-log/log.ts';
+import { isReplication, type LeaderLogMessage } from '../../raft/leader-log/messages.ts';
+import { createDivergenceChecks } from '../../raft/leader-log/node/divergence-checks.ts';
 import type { PrimaryBackupState } from './state.ts';
 
 /**

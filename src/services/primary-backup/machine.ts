@@ -1,4 +1,4 @@
-import { LeaderLogMachine } from '../../replication/consensus/leader-log/machine.ts';
+import { LeaderLogMachine } from '../../raft/leader-log/machine.ts';
 import { restoreAcknowledged } from './asynchronous.ts';
 import type { PrimaryBackupCommand, PrimaryBackupMessage, PrimaryBackupOutput } from './messages.ts';
 import { resolveOptions, type PrimaryBackupOptions } from './options.ts';

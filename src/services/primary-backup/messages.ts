@@ -2,11 +2,11 @@
  * The messages, commands and outputs of the primary-backup protocol. An epoch is one primary's tenure. "The record" is
  * the entry in the coordination store that names the current epoch, its primary and the in-sync members.
  */
-import { count, parseFields, bool, type ParsersByType } from '../../base/core/fields.ts';
-import type { Position } from '../../replication/consensus/joining.ts';
-import type { LeaderLogCommand, LeaderLogOutput } from '../../replication/consensus/leader-log/commands.ts';
-import type { LeaderLogMessage } from '../../replication/consensus/leader-log/messages.ts';
-import { parseLogMessage } from '../../replication/consensus/leader-log/parse.ts';
+import { count, parseFields, bool, type ParsersByType } from '../../core/fields.ts';
+import type { Position } from '../../host/consensus/joining.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from '../../raft/leader-log/commands.ts';
+import type { LeaderLogMessage } from '../../raft/leader-log/messages.ts';
+import { parseLogMessage } from '../../raft/leader-log/parse.ts';
 import { parsePosition, type EpochRecord } from './record.ts';
 import type { PrimaryBackupRole } from './state.ts';
 

@@ -1,14 +1,14 @@
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkNumber } from '../../base/core/options.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { checkNumber } from '../../core/options.ts';
+import type { SetByNode } from '../../host/log/log-machine-options.ts';
+import { LOG_NODE_KEYS } from '../../host/log/log-options.ts';
+import type { AnyStateMachine, StateMachine } from '../../host/log/state-machine.ts';
 import {
   FLOW_CONTROL_KEYS,
   resolveLeaderLogNodeOptions,
   type LeaderLogNodeOptions,
   type ResolvedNodeOptions,
-} from '../../replication/consensus/leader-log/node/options.ts';
-import type { SetByNode } from '../../replication/log/log-machine-options.ts';
-import { LOG_NODE_KEYS } from '../../replication/log/log-options.ts';
-import type { AnyStateMachine, StateMachine } from '../../replication/log/state-machine.ts';
+} from '../../raft/leader-log/node/options.ts';
 import { checkKey } from '../coordination/checks.ts';
 import type { CoordinationStore } from '../coordination/store.ts';
 import {

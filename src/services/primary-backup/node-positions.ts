@@ -1,6 +1,6 @@
-import { QuorateError } from '../../base/core/errors.ts';
-import { callListeners } from '../../io/driver/node-events.ts';
-import type { Position } from '../../replication/consensus/joining.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { Position } from '../../host/consensus/joining.ts';
+import { callListeners } from '../../host/driver/node-events.ts';
 import type { SessionReplicaOptions } from '../../replication/session-token/replica.ts';
 import { endOfEpoch, knowsEpochEnds } from './asynchronous.ts';
 import type { PrimaryBackupState } from './state.ts';

@@ -1,10 +1,10 @@
 /** Explains to operators why a primary-backup cluster has no primary or too few copies, and what to do about it. */
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { voterIdsIn } from '../../replication/consensus/leader-log/configuration.ts';
-import { lastTerm } from '../../replication/consensus/leader-log/log.ts';
-import { currentConfiguration } from '../../replication/consensus/leader-log/state.ts';
-import type { MemberProblem } from '../../replication/log/problems.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { MemberProblem } from '../../host/log/problems.ts';
+import { voterIdsIn } from '../../raft/leader-log/configuration.ts';
+import { lastTerm } from '../../raft/leader-log/log.ts';
+import { currentConfiguration } from '../../raft/leader-log/state.ts';
 import type { Obstacle } from './messages.ts';
 import type { Settings } from './node-options.ts';
 import { minCopies } from './options.ts';

@@ -2,15 +2,15 @@
  * Connects the I/O-free protocol machine to the coordination store, where the cluster's record names the current epoch,
  * primary and in-sync members.
  */
-import { meaningOf } from '../../base/core/error-meaning.ts';
-import { isQuorateError, MalformedError, QuorateError } from '../../base/core/errors.ts';
-import { isError } from '../../base/core/reason.ts';
-import type { Report } from '../../base/core/report.ts';
-import { sleepInBackground, withTimeout, Lifetime } from '../../base/waiting/index.ts';
+import { meaningOf } from '../../core/error-meaning.ts';
+import { isQuorateError, MalformedError, QuorateError } from '../../core/errors.ts';
+import { isError } from '../../core/reason.ts';
+import type { Report } from '../../core/report.ts';
+import { sleepInBackground, withTimeout, Lifetime } from '../../core/waiting/index.ts';
 import { CloneCheck } from './clone-check.ts';
+import { clusterIdOf } from './cluster-id.ts';
 import type { FailoverCommand, FailoverOutput } from './messages.ts';
 import { requireSafeStore, type Settings } from './node-options.ts';
-import { clusterIdOf } from './cluster-id.ts';
 import { formatRecord, parseRecord, type EpochRecord } from './record.ts';
 import type { PrimaryBackupState } from './state.ts';
 

@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { MAX_MEMBERS } from '../../io/driver/members.ts';
-import { resolveLeaderLogOptions, type LeaderLogOptions } from '../../replication/consensus/leader-log/options.ts';
-import { ELECTION_TIMEOUT_MS } from '../../replication/log/log-options.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { MAX_MEMBERS } from '../../host/driver/members.ts';
+import { ELECTION_TIMEOUT_MS } from '../../host/log/log-options.ts';
+import { resolveLeaderLogOptions, type LeaderLogOptions } from '../../raft/leader-log/options.ts';
 
 /** Options of a {@link PrimaryBackupMachine}. Give all members the same options; the primary's options apply. */
 export interface PrimaryBackupOptions extends Omit<LeaderLogOptions, 'checkQuorum' | 'leaseReads' | 'maxClockDrift'> {

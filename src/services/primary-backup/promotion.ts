@@ -1,30 +1,24 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import { tally, type VoteResult } from '../../base/quorum/decide.ts';
-import { choose } from '../../base/quorum/system.ts';
-import { isBefore, type Position } from '../../replication/consensus/joining.ts';
-import {
-  isEligible,
-  isUpToDate,
-  lastEntry,
-  leaderIsAlive,
-  mayVote,
-} from '../../replication/consensus/leader-log/candidates.ts';
-import { highestKnownCommit } from '../../replication/consensus/leader-log/commit-marker.ts';
-import { output, send } from '../../replication/consensus/leader-log/context.ts';
-import { diskStalled } from '../../replication/consensus/leader-log/durability.ts';
-import { lastTerm, termAt } from '../../replication/consensus/leader-log/log.ts';
-import { becomeLeader } from '../../replication/consensus/leader-log/leader.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { isBefore, type Position } from '../../host/consensus/joining.ts';
+import { tally, type VoteResult } from '../../quorum/decide.ts';
+import { choose } from '../../quorum/system.ts';
+import { isEligible, isUpToDate, lastEntry, leaderIsAlive, mayVote } from '../../raft/leader-log/candidates.ts';
+import { highestKnownCommit } from '../../raft/leader-log/commit-marker.ts';
+import { output, send } from '../../raft/leader-log/context.ts';
+import { diskStalled } from '../../raft/leader-log/durability.ts';
+import { becomeLeader } from '../../raft/leader-log/leader.ts';
+import { lastTerm, termAt } from '../../raft/leader-log/log.ts';
 import {
   becomeFollower,
   randomizeElectionTimeout,
   memberIds,
   resetElectionTimer,
   voterIds,
-} from '../../replication/consensus/leader-log/roles.ts';
+} from '../../raft/leader-log/roles.ts';
+import { nextRecordClusterId } from './cluster-id.ts';
 import { newPrimaryState, markGone, pauseSince } from './in-sync.ts';
 import type { FailoverMessage, FailoverOutput, Obstacle } from './messages.ts';
 import { usesAckCount, minCopies } from './options.ts';
-import { nextRecordClusterId } from './cluster-id.ts';
 import type { EpochRecord } from './record.ts';
 import type { PrimaryBackupServer, PrimaryBackupState, Promotion } from './state.ts';
 import { readRecord, writeRecord } from './store-requests.ts';

@@ -2,11 +2,11 @@
  * The record that a primary-backup cluster keeps in the coordination store. An epoch is one primary's tenure; the log
  * calls it a term.
  */
-import { tryParseJson } from '../../base/core/json.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { MAX_MEMBERS } from '../../io/driver/members.ts';
-import { count, identity, nodeId, parseFields, parseList, type FieldParsers } from '../../base/core/fields.ts';
-import type { Position } from '../../replication/consensus/joining.ts';
+import { count, identity, nodeId, parseFields, parseList, type FieldParsers } from '../../core/fields.ts';
+import { tryParseJson } from '../../core/json.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { Position } from '../../host/consensus/joining.ts';
+import { MAX_MEMBERS } from '../../host/driver/members.ts';
 
 /** The maximum number of epochs whose ends the record lists. */
 export const MAX_ENDS = 64;

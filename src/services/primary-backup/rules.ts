@@ -1,10 +1,10 @@
-import { reached } from '../../base/quorum/reached.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { isEligible, lastEntry, mayBeRemoved } from '../../replication/consensus/leader-log/candidates.ts';
-import { output, send } from '../../replication/consensus/leader-log/context.ts';
-import { notifyRemoved } from '../../replication/consensus/leader-log/membership.ts';
-import type { Protocol } from '../../replication/consensus/leader-log/protocol.ts';
-import { randomizeElectionTimeout, voterIds } from '../../replication/consensus/leader-log/roles.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { reached } from '../../quorum/reached.ts';
+import { isEligible, lastEntry, mayBeRemoved } from '../../raft/leader-log/candidates.ts';
+import { output, send } from '../../raft/leader-log/context.ts';
+import { notifyRemoved } from '../../raft/leader-log/membership.ts';
+import type { Protocol } from '../../raft/leader-log/protocol.ts';
+import { randomizeElectionTimeout, voterIds } from '../../raft/leader-log/roles.ts';
 import { appliableIndex, mayCompact, saveAcknowledged, trackAcknowledged } from './asynchronous.ts';
 import { applyForcedPromotion } from './forced-promotion.ts';
 import { mayChangeTo, markGone, publishRecord, quorum, handleRecordChange, updateInSync } from './in-sync.ts';

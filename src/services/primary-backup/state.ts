@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { Position } from '../../replication/consensus/joining.ts';
-import type { Server } from '../../replication/consensus/leader-log/context.ts';
-import { blankState, type LeaderLogState } from '../../replication/consensus/leader-log/state.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { Position } from '../../host/consensus/joining.ts';
+import type { Server } from '../../raft/leader-log/context.ts';
+import { blankState, type LeaderLogState } from '../../raft/leader-log/state.ts';
 import { resolveOptions, type PrimaryBackupOptions, type ResolvedPrimaryBackupOptions } from './options.ts';
 import type { EpochRecord } from './record.ts';
 

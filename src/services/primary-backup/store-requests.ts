@@ -2,7 +2,7 @@
  * The protocol's requests to the coordination store, whose record names the cluster's epoch, primary and in-sync
  * members. The machine does no I/O, so each request is an output that its host performs.
  */
-import { output } from '../../replication/consensus/leader-log/context.ts';
+import { output } from '../../raft/leader-log/context.ts';
 import type { FailoverCommand, FailoverOutput } from './messages.ts';
 import { isOlderRecord, type EpochRecord } from './record.ts';
 import type { PrimaryBackupServer } from './state.ts';

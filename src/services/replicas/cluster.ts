@@ -1,6 +1,6 @@
-import { isQuorateError, OverloadedError } from '../../base/core/errors.ts';
-import type { Report } from '../../base/core/report.ts';
-import { PendingCalls, holdProcessUntil, Lifetime } from '../../base/waiting/index.ts';
+import { isQuorateError, OverloadedError } from '../../core/errors.ts';
+import type { Report } from '../../core/report.ts';
+import { PendingCalls, holdProcessUntil, Lifetime } from '../../core/waiting/index.ts';
 import type { Sample } from './observation.ts';
 import type { RouterSettings } from './options.ts';
 import { Poller } from './poller.ts';

@@ -1,4 +1,4 @@
-import { createAsyncStorage } from '../../base/core/system.ts';
+import { createAsyncStorage } from '../../core/system.ts';
 import type { Fallback } from './routing.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { Query } from '../../io/sql/query.ts';
+import type { Query } from '../../engines/sql/query.ts';
 
 /**
  * A position (a mark) in a database's replication log, with the server or timeline that wrote it. Indexes of one log

@@ -1,12 +1,12 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkList, checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { type ReportOptions, Reporter } from '../../base/core/report.ts';
-import { systemRandom, systemClock } from '../../base/core/system.ts';
-import type { Database } from '../../io/sql/database.ts';
+import type { Balancer } from '../../balancer/balancer.ts';
+import { PowerOfTwoChoices } from '../../balancer/power-of-two-choices.ts';
+import type { Clock } from '../../core/clock.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { type ReportOptions, Reporter } from '../../core/report.ts';
+import { systemRandom, systemClock } from '../../core/system.ts';
+import type { Database } from '../../engines/sql/database.ts';
 import type { Session } from '../../replication/session-token/token.ts';
-import type { Balancer } from '../../traffic/balancer/balancer.ts';
-import { PowerOfTwoChoices } from '../../traffic/balancer/power-of-two-choices.ts';
 
 /**
  * Options of {@link openReplicaRouter}.

@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import { Batch, WakeablePause, withTimeout, type WaitLimit } from '../../base/waiting/index.ts';
-import type { Database } from '../../io/sql/database.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { Batch, WakeablePause, withTimeout, type WaitLimit } from '../../core/waiting/index.ts';
+import type { Database } from '../../engines/sql/database.ts';
 import type { Probe, Sample } from './observation.ts';
 
 /** The poll interval while calls are waiting, in milliseconds. */

@@ -1,6 +1,6 @@
 /** Determines which database server is the primary, from the latest poll of each server. */
-import { isQuorateError } from '../../base/core/errors.ts';
-import { fullReasonOf } from '../../io/sql/errors.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { fullReasonOf } from '../../engines/sql/errors.ts';
 import { includes, marksWrittenBy, type Sample } from './observation.ts';
 
 /** The polled state of one server. */

@@ -2,10 +2,10 @@
  * Chooses the database server for each call of the replica router. A replica may serve a read only if it is fresh
  * enough, and has applied everything that the caller's session has seen.
  */
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { fullReasonOf } from '../../io/sql/errors.ts';
-import type { Balancer, Lease } from '../../traffic/balancer/balancer.ts';
-import { pickExcept } from '../../traffic/balancer/layers/pick-except.ts';
+import type { Balancer, Lease } from '../../balancer/balancer.ts';
+import { pickExcept } from '../../balancer/layers/pick-except.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import { fullReasonOf } from '../../engines/sql/errors.ts';
 import { areForeign, describeMark, endOf, hasReached, includes, mayInclude, type Sample } from './observation.ts';
 import { isSlow, type KnownServer } from './primary.ts';
 import type { SessionHistory } from './session-entries.ts';

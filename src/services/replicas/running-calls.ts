@@ -1,9 +1,9 @@
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import { withTimeout } from '../../base/waiting/index.ts';
-import type { Database } from '../../io/sql/database.ts';
-import { classifySqlError, hasCode } from '../../io/sql/errors.ts';
-import { pingOf } from '../../io/sql/pools.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { withTimeout } from '../../core/waiting/index.ts';
+import type { Database } from '../../engines/sql/database.ts';
+import { classifySqlError, hasCode } from '../../engines/sql/errors.ts';
+import { pingOf } from '../../engines/sql/pools.ts';
 
 /** The codes with which a running PostgreSQL or MySQL server refuses one more connection. */
 const TOO_MANY_CONNECTIONS = ['53300', 1040, 1203, 1226];

@@ -2,7 +2,7 @@
  * Encodes what a session has read and written in its token, so that any process can route its later reads to a replica
  * that has caught up.
  */
-import { MalformedError } from '../../base/core/errors.ts';
+import { MalformedError } from '../../core/errors.ts';
 import { Session, type Position, type SessionToken, decodeToken } from '../../replication/session-token/token.ts';
 import { includes, type LogMark, type Observation } from './observation.ts';
 

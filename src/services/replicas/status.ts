@@ -1,4 +1,4 @@
-import { fullReasonOf } from '../../io/sql/errors.ts';
+import { fullReasonOf } from '../../engines/sql/errors.ts';
 import type { Topology } from './topology.ts';
 
 /** A router's view of one server. */

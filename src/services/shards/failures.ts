@@ -2,8 +2,8 @@
  * Tracks the failures of the work on each shard. A process declines a shard that keeps failing, so that the shard is
  * assigned to another process. An attempt is one run of the work, and a streak is a series of consecutive failures.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import { exponentialMs } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { exponentialMs } from '../../core/waiting/index.ts';
 
 /** After this many consecutive failures on a shard, a process declines the shard, so that another process gets it. */
 const MIN_FAILURES = 3;

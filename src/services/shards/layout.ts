@@ -1,7 +1,7 @@
 /** How a shard set is stored in the coordination store, and the local view that each process keeps of those keys. */
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { hashKey32 } from '../../base/hashing/key.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import { hashKey32 } from '../../hashing/key.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { checkName } from '../coordination/checks.ts';
 import type { Entry } from '../coordination/entry.ts';
 import type { CoordinationStore, WatchEvent } from '../coordination/store.ts';

@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { ClosedError, isQuorateError, TimeoutError } from '../../base/core/errors.ts';
-import { asInterruption, isCausedByAbort } from '../../base/core/interruption.ts';
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import type { Report } from '../../base/core/report.ts';
-import { onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../base/waiting/index.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import type { Clock } from '../../core/clock.ts';
+import { ClosedError, isQuorateError, TimeoutError } from '../../core/errors.ts';
+import { asInterruption, isCausedByAbort } from '../../core/interruption.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
+import type { Report } from '../../core/report.ts';
+import { onAbort, unlessAborted, waitAtMost, WakeablePause } from '../../core/waiting/index.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import type { Session } from '../coordination/session.ts';
 import type { Guard } from '../coordination/store.ts';
 

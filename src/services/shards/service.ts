@@ -1,6 +1,6 @@
-import { isQuorateError } from '../../base/core/errors.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import type { CallContext } from '../../traffic/rpc/call-context.ts';
 import type { CheckedInputOf, Methods, OutputOf, ServiceDefinition } from '../../traffic/rpc/contract.ts';
 import { implement, type Handlers, type Implementation } from '../../traffic/rpc/routes.ts';

@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { isQuorateError, TimeoutError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { checkHandler } from '../../base/core/callback-results.ts';
-import { markCallResult } from '../../base/core/outcome.ts';
-import type { ReportOptions } from '../../base/core/report.ts';
-import { systemRandomId } from '../../base/core/system.ts';
+import { checkHandler } from '../../core/callback-results.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isQuorateError, TimeoutError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { markCallResult } from '../../core/outcome.ts';
+import type { ReportOptions } from '../../core/report.ts';
+import { systemRandomId } from '../../core/system.ts';
 import {
   checkSignal,
   Feed,
@@ -13,10 +13,10 @@ import {
   holdProcessUntil,
   withTimeout,
   Lifetime,
-} from '../../base/waiting/index.ts';
-import { addWork } from '../../base/waiting/work.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
-import { RequestError } from '../../io/requests/request.ts';
+} from '../../core/waiting/index.ts';
+import { addWork } from '../../core/waiting/work.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import { warnerFor, createStoreReporter } from '../coordination/background.ts';
 import { checkName, requireFencing } from '../coordination/checks.ts';
 import { internalsOf } from '../coordination/internals.ts';
@@ -24,8 +24,8 @@ import { checkTtl } from '../coordination/session.ts';
 import type { CoordinationStore } from '../coordination/store.ts';
 import { backgroundRetryOptions, retryCall, signalOf } from '../coordination/waits.ts';
 import { checkLabel } from '../engine-client/strings.ts';
-import type { ShardOwnership, OwnedShard } from './ownership.ts';
 import { agreeOnLayout, shardOf, ShardView, type ShardMember } from './layout.ts';
+import type { ShardOwnership, OwnedShard } from './ownership.ts';
 import { followStore, SessionMembership, type MembershipSettings } from './term.ts';
 import { Waiters } from './waiters.ts';
 

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { ClosedError, OverloadedError } from '../../base/core/errors.ts';
-import { PendingCalls, type WaitLimit, Lifetime } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { ClosedError, OverloadedError } from '../../core/errors.ts';
+import { PendingCalls, type WaitLimit, Lifetime } from '../../core/waiting/index.ts';
 
 const MAX_WAITING = 10_000;
 

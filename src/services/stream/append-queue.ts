@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { soon, waitAtMost } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { soon, waitAtMost } from '../../core/waiting/index.ts';
 import { MAX_RECORDS, type NewRecord } from './engine.ts';
 
 /** A call of `append` in an {@link AppendQueue}. */

@@ -2,12 +2,12 @@
  * Implements `Stream.append`: batches concurrent calls into engine requests, splits them by partition, and retries
  * them. A call's `expected` is the version that its key must have, for optimistic concurrency.
  */
-import { isTemporary, meaningOf } from '../../base/core/error-meaning.ts';
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { unlessAborted, withTimeout } from '../../base/waiting/index.ts';
-import { UnconfirmedError } from '../../io/client/errors.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import { isTemporary, meaningOf } from '../../core/error-meaning.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../core/errors.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
+import { unlessAborted, withTimeout } from '../../core/waiting/index.ts';
+import { UnconfirmedError } from '../../engines/client/errors.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
 import type { WithPayloadLimit } from '../../replication/state/client.ts';
 import { SendBuffer, shareRequest } from '../engine-client/send-buffer.ts';
 import { AppendQueue, SLOW_MS, type QueuedAppend } from './append-queue.ts';
@@ -21,9 +21,9 @@ import {
   type NewRecord,
   type StreamInfo,
 } from './engine.ts';
+import { IdCollisionResolver } from './id-collision-resolver.ts';
 import { notVersioned, requireVersioned, type Log, type OpenedStream } from './log.ts';
 import { toPosition, type Position } from './position.ts';
-import { IdCollisionResolver } from './id-collision-resolver.ts';
 
 /** What `append` resolves with. */
 export interface AppendResult<PositionType = Position> {

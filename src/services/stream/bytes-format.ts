@@ -1,7 +1,7 @@
-import { isBytes } from '../../base/core/bytes.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkRecord } from '../../base/core/options.ts';
-import { encoder } from '../../base/core/utf8.ts';
+import { isBytes } from '../../core/bytes.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkRecord } from '../../core/options.ts';
+import { encoder } from '../../core/utf8.ts';
 import * as Bytes from './bytes.ts';
 import { checkHeaderSize, HEADER_NAME, type Format } from './record.ts';
 

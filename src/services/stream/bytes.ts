@@ -2,11 +2,11 @@
  * Encodes arbitrary bytes in the string fields of a `NewRecord`. Valid UTF-8 is normally stored as it is, and anything
  * else as `base64:...`. See decision 38.
  */
-import { toBase64 } from '../../base/core/binary-text.ts';
-import { equalBytes } from '../../base/core/bytes.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { byteLength, encoder } from '../../base/core/utf8.ts';
-import { hashKey128 } from '../../base/hashing/key.ts';
+import { toBase64 } from '../../core/binary-text.ts';
+import { equalBytes } from '../../core/bytes.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { byteLength, encoder } from '../../core/utf8.ts';
+import { hashKey128 } from '../../hashing/key.ts';
 import type { NewRecord } from './engine.ts';
 
 /** Bytes, or a string that represents its UTF-8 encoding. */

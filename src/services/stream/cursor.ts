@@ -1,8 +1,8 @@
-import type { Cancel } from '../../base/core/clock.ts';
-import { isTemporary } from '../../base/core/error-meaning.ts';
-import type { Report } from '../../base/core/report.ts';
-import { retryTemporary, WakeablePause, holdProcessUntil, withAnySignal } from '../../base/waiting/index.ts';
-import { throttleReports } from '../../io/client/errors.ts';
+import type { Cancel } from '../../core/clock.ts';
+import { isTemporary } from '../../core/error-meaning.ts';
+import type { Report } from '../../core/report.ts';
+import { retryTemporary, WakeablePause, holdProcessUntil, withAnySignal } from '../../core/waiting/index.ts';
+import { throttleReports } from '../../engines/client/errors.ts';
 import { BACK_OFF } from '../engine-client/link.ts';
 import type { RecordPage } from './engine.ts';
 import type { Log, OpenedStream } from './log.ts';

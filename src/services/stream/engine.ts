@@ -2,11 +2,11 @@
  * The interfaces that a storage backend implements for streams: `StreamEngine` for partitioned records, and
  * `GroupEngine` for consumer groups.
  */
-import type { Cancel } from '../../base/core/clock.ts';
-import type { QuorateError } from '../../base/core/errors.ts';
-import { byteLength } from '../../base/core/utf8.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import type { Cancel } from '../../core/clock.ts';
+import type { QuorateError } from '../../core/errors.ts';
+import { byteLength } from '../../core/utf8.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import type { GroupRequest } from './group-request.ts';
 
 export type { GroupRequest };

@@ -1,4 +1,4 @@
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
 import type { StreamInfo } from './engine.ts';
 
 /** Whether an error means that records were lost. Reassigning the partition to another process would not help. */

@@ -3,8 +3,8 @@
  * record again hours later, so engines remember a hash of each such record's id, key and data. The hash excludes the
  * headers, because each attempt has different tracing headers.
  */
-import { withoutDateMarks } from '../../base/codec/stored-json.ts';
-import { bytesOf } from '../../base/hashing/key.ts';
+import { withoutDateMarks } from '../../core/codec/stored-json.ts';
+import { bytesOf } from '../../hashing/key.ts';
 import { digestOf, type Digest } from './embedded/tables.ts';
 import { DEDUPE_WINDOW_MS, type NewRecord, type StreamInfo } from './engine.ts';
 import { USER_ID_MARKER } from './id-collision-resolver.ts';

@@ -1,7 +1,7 @@
 /** Handles a user-chosen record id that another key has already used, in an append with an `expected` version. */
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { hashKey128 } from '../../base/hashing/key.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
+import { hashKey128 } from '../../hashing/key.ts';
 import { shortKey } from './bytes.ts';
 import type { Append, Appended, InTransaction, NewRecord, StreamEngine, StreamInfo } from './engine.ts';
 

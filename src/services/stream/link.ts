@@ -1,4 +1,4 @@
-import type { Database } from '../../io/sql/database.ts';
+import type { Database } from '../../engines/sql/database.ts';
 import { Link, type LinkOptions } from '../engine-client/link.ts';
 import type { StreamEngine } from './engine.ts';
 import type { LocalConsumer } from './groups/progress.ts';

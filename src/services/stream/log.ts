@@ -2,9 +2,9 @@
  * The internal handle through which readers and writers reach one stream. It opens the stream lazily, checks its
  * layout, and resolves starting points to offsets.
  */
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import type { Report } from '../../base/core/report.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../core/errors.ts';
+import type { Report } from '../../core/report.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
 import { HASH, shardOf } from '../shards/layout.ts';
 import type { Bounds, RecordPage, StreamInfo, StreamLayout, StreamRetention } from './engine.ts';
 import type { StreamLink } from './link.ts';

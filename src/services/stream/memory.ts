@@ -1,8 +1,8 @@
-import { countWhile } from '../../base/collections/search.ts';
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
-import { systemClock } from '../../base/core/system.ts';
-import { Lifetime } from '../../base/waiting/index.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { countWhile } from '../../core/collections/search.ts';
+import { checkOptionKeys, pickOptions } from '../../core/options.ts';
+import { systemClock } from '../../core/system.ts';
+import { Lifetime } from '../../core/waiting/index.ts';
 import { memoryStore } from '../coordination/memory-engine.ts';
 import type { CoordinationStore } from '../coordination/store.ts';
 import { LINK_KEYS } from '../engine-client/link.ts';

@@ -1,8 +1,8 @@
 /** Administrative helpers that summarize streams and look up streams and groups by name. */
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber } from '../../base/core/options.ts';
-import { nullOnError } from '../../io/client/errors.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkNumber } from '../../core/options.ts';
+import { nullOnError } from '../../engines/client/errors.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { countInBatches, unknownNameError } from '../engine-client/operate.ts';
 import { countBetween } from './count.ts';
 import { MAX_RECORDS, type StoredRecord, type StreamEngine, type StreamInfo } from './engine.ts';

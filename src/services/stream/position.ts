@@ -1,4 +1,4 @@
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
 import type { StreamInfo } from './engine.ts';
 
 /**

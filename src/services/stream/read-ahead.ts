@@ -1,4 +1,4 @@
-import { unlessAborted, withAnySignal, Lifetime } from '../../base/waiting/index.ts';
+import { unlessAborted, withAnySignal, Lifetime } from '../../core/waiting/index.ts';
 import { MAX_RECORDS, type RecordPage, type StreamInfo } from './engine.ts';
 import type { Log } from './log.ts';
 

@@ -1,7 +1,7 @@
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import type { Warner } from '../../base/core/report.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import type { Warner } from '../../core/report.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { Cursor, type PartitionPage } from './cursor.ts';
 import type { InTransaction, StoredRecord, StreamInfo } from './engine.ts';
 import { checkFrom, notVersioned, requireVersioned, type From, type Log, type OpenedStream } from './log.ts';

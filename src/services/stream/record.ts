@@ -1,9 +1,9 @@
-import { parseStored, validateStored } from '../../base/codec/stored-json.ts';
-import { isBytes } from '../../base/core/bytes.ts';
-import { InvalidOptionError, MalformedError, QuorateError } from '../../base/core/errors.ts';
-import { checkOptionKeys, checkRecord } from '../../base/core/options.ts';
-import type { Warner } from '../../base/core/report.ts';
-import { describeIssues, type StandardSchema } from '../../base/core/standard-schema.ts';
+import { isBytes } from '../../core/bytes.ts';
+import { parseStored, validateStored } from '../../core/codec/stored-json.ts';
+import { InvalidOptionError, MalformedError, QuorateError } from '../../core/errors.ts';
+import { checkOptionKeys, checkRecord } from '../../core/options.ts';
+import type { Warner } from '../../core/report.ts';
+import { describeIssues, type StandardSchema } from '../../core/standard-schema.ts';
 import { JSON_TOKENS } from '../../traffic/rpc/json.ts';
 import { checkLabel, encode } from '../engine-client/strings.ts';
 import { JSON_NULL, textOfData, withoutOriginals } from './bytes.ts';

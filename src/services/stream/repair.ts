@@ -3,8 +3,8 @@
  * consumers can run the handler and move the position, so these functions send them a request, and wait briefly for
  * its effect.
  */
-import { QuorateError } from '../../base/core/errors.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { MAX_RECORDS, type GroupRequest, type StoredRecord } from './engine.ts';
 import { causeOfCopy, decodeDeadLetter } from './groups/dead-letters.ts';
 import { findDeadRange, pollUntilFound, type StuckRecord } from './groups/group.ts';

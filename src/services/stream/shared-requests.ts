@@ -1,4 +1,4 @@
-import { unlessAborted } from '../../base/waiting/index.ts';
+import { unlessAborted } from '../../core/waiting/index.ts';
 
 /**
  * A shared request. `signal` aborts when all callers have given up, and `partitions` is the union of the callers'

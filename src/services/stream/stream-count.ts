@@ -1,4 +1,4 @@
-import type { QuorateError } from '../../base/core/errors.ts';
+import type { QuorateError } from '../../core/errors.ts';
 import { MAX_STREAMS, type StreamDefinition } from './engine.ts';
 import { streamFull } from './errors.ts';
 

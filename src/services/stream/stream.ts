@@ -1,12 +1,12 @@
-import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.ts';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { checkHandler } from '../../base/core/callback-results.ts';
-import { asOneCall } from '../../base/core/outcome.ts';
-import type { StandardSchema } from '../../base/core/standard-schema.ts';
-import { checkSignal } from '../../base/waiting/index.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
-import type { DriverQuery } from '../../io/sql/query.ts';
+import { checkHandler } from '../../core/callback-results.ts';
+import { isOwnTimeout, withCallerStack } from '../../core/caller-stack.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { asOneCall } from '../../core/outcome.ts';
+import type { StandardSchema } from '../../core/standard-schema.ts';
+import { checkSignal } from '../../core/waiting/index.ts';
+import type { DriverQuery } from '../../engines/sql/query.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { stoppable } from '../coordination/recipes/stoppable.ts';
 import { signalOf } from '../coordination/waits.ts';
 import { requireQuery } from '../engine-client/query.ts';
@@ -17,11 +17,11 @@ import { Consumer } from './groups/consumer.ts';
 import { checkGroupName, Group } from './groups/group.ts';
 import { createPositionTable } from './groups/rules.ts';
 import type { ConsumeInOptions, ConsumeOptions, Delivery, DeliveryIn, GroupOptions } from './groups/rules.ts';
+import { USER_ID_MARKER } from './id-collision-resolver.ts';
 import { checkFrom, notVersioned, requireVersioned, type From, type Log } from './log.ts';
 import { toPosition, type Position } from './position.ts';
 import { checkReadOptions, queryOf, readBatches, readKey, type ReadOptions } from './read.ts';
 import { parseData, toNewRecord, type Format, type RecordDraft, type StreamRecord } from './record.ts';
-import { USER_ID_MARKER } from './id-collision-resolver.ts';
 import { traceAppend } from './traced.ts';
 
 /** Options of {@link Stream.append}. */

@@ -1,14 +1,9 @@
-import { evictOldest } from '../../base/collections/evict.ts';
-import { INTERNALS } from '../../base/core/copies.ts';
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import {
-  checkSchema,
-  type SchemaInput,
-  type SchemaOutput,
-  type StandardSchema,
-} from '../../base/core/standard-schema.ts';
-import type { CallOptions } from '../../io/requests/call-options.ts';
+import { evictOldest } from '../../core/collections/evict.ts';
+import { INTERNALS } from '../../core/copies.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { checkSchema, type SchemaInput, type SchemaOutput, type StandardSchema } from '../../core/standard-schema.ts';
+import type { CallOptions } from '../../host/requests/call-options.ts';
 import { signalOf } from '../coordination/waits.ts';
 import { LINK_KEYS, type LinkOptions } from '../engine-client/link.ts';
 import { checkName } from '../engine-client/strings.ts';

@@ -1,6 +1,6 @@
-import { isQuorateError } from '../../base/core/errors.ts';
-import { linkAbort, sleepInBackground, retryForever, WakeablePause } from '../../base/waiting/index.ts';
-import { outsideTrace } from '../../io/requests/traced.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { linkAbort, sleepInBackground, retryForever, WakeablePause } from '../../core/waiting/index.ts';
+import { outsideTrace } from '../../host/requests/traced.ts';
 import { BACK_OFF } from '../engine-client/link.ts';
 import type { StreamInfo } from './engine.ts';
 import type { Log } from './log.ts';

@@ -1,6 +1,6 @@
-import type { Cancel } from '../../base/core/clock.ts';
-import { linkAbort, WakeablePause } from '../../base/waiting/index.ts';
-import { outsideTrace } from '../../io/requests/traced.ts';
+import type { Cancel } from '../../core/clock.ts';
+import { linkAbort, WakeablePause } from '../../core/waiting/index.ts';
+import { outsideTrace } from '../../host/requests/traced.ts';
 import type { StreamInfo } from './engine.ts';
 import type { StreamLink } from './link.ts';
 import type { Offsets } from './position.ts';

@@ -1,4 +1,4 @@
-import { trace, tracingChannel, type TracedWork } from '../../io/requests/traced.ts';
+import { trace, tracingChannel, type TracedWork } from '../../host/requests/traced.ts';
 import type { NewRecord } from './engine.ts';
 import type { StreamRecord } from './record.ts';
 

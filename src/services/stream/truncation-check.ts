@@ -1,7 +1,7 @@
 /** Detects that a server has lost records that a reader already saw, as after a failover or a restore. */
-import { crc32 } from '../../base/core/crc32.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import { encoder } from '../../base/core/utf8.ts';
+import { crc32 } from '../../core/crc32.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { encoder } from '../../core/utf8.ts';
 import type { RecordPage, StoredRecord, StreamEngine, StreamInfo } from './engine.ts';
 import { beyondEndError } from './log.ts';
 import { foreignPosition, toPosition } from './position.ts';

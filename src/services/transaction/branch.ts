@@ -2,9 +2,9 @@
  * The interface of a transaction branch. Through `INTERNALS`, the coordinator and the built-in branches also exchange
  * facts that the public interface does not expose.
  */
-import { INTERNALS } from '../../base/core/copies.ts';
-import { QuorateError } from '../../base/core/errors.ts';
-import type { Query } from '../../io/sql/query.ts';
+import { INTERNALS } from '../../core/copies.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { Query } from '../../engines/sql/query.ts';
 import type { BranchFence } from './fence.ts';
 
 /**

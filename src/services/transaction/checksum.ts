@@ -1,5 +1,5 @@
-import { crc32 } from '../../base/core/crc32.ts';
-import { encoder } from '../../base/core/utf8.ts';
+import { crc32 } from '../../core/crc32.ts';
+import { encoder } from '../../core/utf8.ts';
 
 /**
  * Returns the length and CRC-32 of a string, to store in its place when only equality matters. Checksums are persisted,

@@ -3,15 +3,15 @@
  * first inserts the row of the operation that it undoes, which blocks that operation. The `inserted_by` column tells
  * the two cases apart.
  */
-import { parseStored, stringifyStored } from '../../base/codec/stored-json.ts';
-import { mapInstances } from '../../base/codec/value-types.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import type { Database } from '../../io/sql/database.ts';
-import { classifySqlError } from '../../io/sql/errors.ts';
-import { changedRows, type DriverQuery, type Query } from '../../io/sql/query.ts';
-import type { Statement } from '../../io/sql/statement.ts';
-import { checkName, inAppSchema, OWN_SCHEMA, SqlTable, readTableOption } from '../../io/sql/table.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { parseStored, stringifyStored } from '../../core/codec/stored-json.ts';
+import { mapInstances } from '../../core/codec/value-types.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import type { Database } from '../../engines/sql/database.ts';
+import { classifySqlError } from '../../engines/sql/errors.ts';
+import { changedRows, type DriverQuery, type Query } from '../../engines/sql/query.ts';
+import type { Statement } from '../../engines/sql/statement.ts';
+import { checkName, inAppSchema, OWN_SCHEMA, SqlTable, readTableOption } from '../../engines/sql/table.ts';
 import { encodeValue, valueOf, type StoredValue } from './stored-value.ts';
 
 /**

@@ -3,11 +3,11 @@
  * transaction. The fence table has a row for each operation of a branch, and so shows how a branch ended after its
  * transaction is gone.
  */
-import { QuorateError } from '../../base/core/errors.ts';
-import { asOneCall } from '../../base/core/outcome.ts';
-import { backOffMs, sleep } from '../../base/waiting/index.ts';
-import { classifySqlError, isLockTimeout } from '../../io/sql/errors.ts';
-import type { Query } from '../../io/sql/query.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { asOneCall } from '../../core/outcome.ts';
+import { backOffMs, sleep } from '../../core/waiting/index.ts';
+import { classifySqlError, isLockTimeout } from '../../engines/sql/errors.ts';
+import type { Query } from '../../engines/sql/query.ts';
 import type { BranchContext } from './branch.ts';
 import type { BranchFence, FencedOperation, FenceVerdict } from './fence.ts';
 

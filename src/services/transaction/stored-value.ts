@@ -1,9 +1,9 @@
-import { checkStorable } from '../../base/codec/stored-json.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { isDate } from '../../base/core/date.ts';
-import { QuorateError, type Outcome } from '../../base/core/errors.ts';
-import { reasonOf } from '../../base/core/reason.ts';
-import { dateAt } from '../../base/core/system.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { checkStorable } from '../../core/codec/stored-json.ts';
+import { isDate } from '../../core/date.ts';
+import { QuorateError, type Outcome } from '../../core/errors.ts';
+import { reasonOf } from '../../core/reason.ts';
+import { dateAt } from '../../core/system.ts';
 
 /** The keys that lead from a value to one of its parts. */
 type Path = readonly string[];

@@ -1,19 +1,19 @@
 /** The parts of an app that a CLI command can open. The command names the app by a URL, in `QUORATE_URL` or `--to`. */
-import { qualifierIn } from '../../io/sql/locate.ts';
-import type { Query } from '../../io/sql/query.ts';
+import { qualifierIn } from '../../engines/sql/locate.ts';
+import type { Query } from '../../engines/sql/query.ts';
 import type { AppEngine } from '../../services/app/app.ts';
 import { sagasUnsupportedError } from '../../services/app/create-app.ts';
 import { GROUP } from '../../services/app/embedded/state.ts';
 import { openPool } from '../../services/app/node/databases.ts';
 import { findSchema, parseTableNaming } from '../../services/app/node/layout.ts';
-import { connectAppMembers } from '../../services/app/node/member.ts';
-import { openEngine } from '../../services/app/node/open.ts';
 import {
   readAppUrl,
   appTableNames,
   type ClusterLocation,
   type ServerLocation,
 } from '../../services/app/node/location.ts';
+import { connectAppMembers } from '../../services/app/node/member.ts';
+import { openEngine } from '../../services/app/node/open.ts';
 import type { ConnectStoreOptions } from '../../services/coordination/node/member.ts';
 import { usageError } from './shell.ts';
 import type { AppUrl, StoreChoice } from './store/choice.ts';

@@ -1,6 +1,6 @@
 /** Selects and opens the engine for the `quorate jobs` and `quorate stream` commands. */
-import type { EngineTlsOptions } from '../../io/client/tls.ts';
-import type { Database } from '../../io/sql/database.ts';
+import type { EngineTlsOptions } from '../../engines/client/tls.ts';
+import type { Database } from '../../engines/sql/database.ts';
 import { driverUrl, readStoreUrl } from '../../services/app/node/url.ts';
 import type { ConnectStoreOptions } from '../../services/coordination/node/member.ts';
 import { usageError, type parseOptions } from './shell.ts';

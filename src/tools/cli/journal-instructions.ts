@@ -2,14 +2,14 @@
  * Builds the instructions that `quorate journal` prints after a backup or a restore, with commands that are ready to
  * paste.
  */
-import type { Journal } from '../../base/core/journal.ts';
-import type { Member } from '../../io/driver/members.ts';
-import { openJournalBackup } from '../../io/storage/file/backup.ts';
-import type { JournalReport } from '../../io/storage/file/inspect.ts';
-import type { SeededGroup } from '../../replication/consensus/leader-log/new-cluster.ts';
-import { decodeRecord, snapshotHeader } from '../../replication/consensus/leader-log/record-codec.ts';
+import type { Journal } from '../../core/journal.ts';
+import type { Member } from '../../host/driver/members.ts';
+import type { SeededGroup } from '../../raft/leader-log/new-cluster.ts';
+import { decodeRecord, snapshotHeader } from '../../raft/leader-log/record-codec.ts';
 import { GROUP as APP } from '../../services/app/embedded/state.ts';
 import { GROUP } from '../../services/coordination/embedded/replica.ts';
+import { openJournalBackup } from '../../storage/file/backup.ts';
+import type { JournalReport } from '../../storage/file/inspect.ts';
 import type { RestoreCommand } from './arguments.ts';
 import { escapeControls } from './terminal.ts';
 

@@ -1,5 +1,5 @@
-import { readKeyFile } from '../../io/storage/encrypted/key-file.ts';
-import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.ts';
+import { readKeyFile } from '../../storage/encrypted/key-file.ts';
+import type { EncryptionOptions } from '../../storage/encrypted/keyring.ts';
 import { usageError } from './shell.ts';
 
 /** The options of commands that read journals which may be encrypted. */

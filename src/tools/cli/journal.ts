@@ -1,28 +1,28 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
-import { checkNodeId } from '../../base/core/node-id.ts';
-import { decryptReplay } from '../../io/storage/encrypted/decrypt.ts';
-import { EncryptedJournal } from '../../io/storage/encrypted/encrypted-journal.ts';
-import type { EncryptionOptions } from '../../io/storage/encrypted/keyring.ts';
+import { InvalidOptionError, isQuorateError } from '../../core/errors.ts';
+import { checkNodeId } from '../../core/node-id.ts';
+import { checkSeed, seedNewCluster, type SeededGroup } from '../../raft/leader-log/new-cluster.ts';
+import { decryptReplay } from '../../storage/encrypted/decrypt.ts';
+import { EncryptedJournal } from '../../storage/encrypted/encrypted-journal.ts';
+import type { EncryptionOptions } from '../../storage/encrypted/keyring.ts';
 import {
   backupFileJournal,
   backUpTruncated,
   copyAttachedFiles,
   openJournalBackup,
   type JournalBackup,
-} from '../../io/storage/file/backup.ts';
-import { inspectFileJournal, type JournalReport } from '../../io/storage/file/inspect.ts';
-import { syncParent, type FileLayer } from '../../io/storage/file/file-layer.ts';
-import { nodeFileLayer } from '../../io/storage/file/node-file-layer.ts';
-import { openFileJournal } from '../../io/storage/file/open.ts';
-import { backUpRegularly } from '../../io/storage/file/regular-backups.ts';
-import { copyFailure } from '../../io/storage/file/system-failure.ts';
-import { checkSeed, seedNewCluster, type SeededGroup } from '../../replication/consensus/leader-log/new-cluster.ts';
+} from '../../storage/file/backup.ts';
+import { syncParent, type FileLayer } from '../../storage/file/file-layer.ts';
+import { inspectFileJournal, type JournalReport } from '../../storage/file/inspect.ts';
+import { nodeFileLayer } from '../../storage/file/node-file-layer.ts';
+import { openFileJournal } from '../../storage/file/open.ts';
+import { backUpRegularly } from '../../storage/file/regular-backups.ts';
+import { copyFailure } from '../../storage/file/system-failure.ts';
 import { readMembers } from './app.ts';
 import { restoreWarnings, type Command, type RestoreCommand } from './arguments.ts';
-import { readJournalKeys } from './journal-keys.ts';
 import { afterBackupText, afterRestoreText } from './journal-instructions.ts';
+import { readJournalKeys } from './journal-keys.ts';
 import { shutdownSignal, type Streams } from './shell.ts';
 import { escapeControls } from './terminal.ts';
 import { reportText, restoreText, UNVERIFIED } from './text.ts';

@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
-import { readTextFile } from '../../base/config/node/text-file.ts';
-import { meaningOf } from '../../base/core/error-meaning.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
+import { meaningOf } from '../../core/error-meaning.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { readTextFile } from '../../core/node/text-file.ts';
 import { parseCommand } from './arguments.ts';
 import { helpText } from './help.ts';
 import { JOBS_OPTIONS, parseJobsCommand } from './jobs/arguments.ts';

@@ -1,6 +1,6 @@
 /** Helpers shared by all CLI commands: output, option parsing, usage errors and shutdown signals. */
 import { parseArgs, type ParseArgsConfig } from 'node:util';
-import { linkAbort } from '../../base/waiting/index.ts';
+import { linkAbort } from '../../core/waiting/index.ts';
 import { escapeControls } from './terminal.ts';
 
 /** The output streams of a command. */

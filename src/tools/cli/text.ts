@@ -1,6 +1,6 @@
 /** Text output of the CLI: journal reports, and helpers for tables. */
-import type { JournalGroupReport, JournalReport } from '../../io/storage/file/inspect.ts';
-import type { SeededGroup } from '../../replication/consensus/leader-log/new-cluster.ts';
+import type { SeededGroup } from '../../raft/leader-log/new-cluster.ts';
+import type { JournalGroupReport, JournalReport } from '../../storage/file/inspect.ts';
 import type { RestoreCommand } from './arguments.ts';
 import { escapeControls } from './terminal.ts';
 

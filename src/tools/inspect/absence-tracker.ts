@@ -1,10 +1,10 @@
 /** Detects when cluster members become unavailable ("away") and when they return, for the status page. */
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import type { Transport } from '../../base/core/transport.ts';
-import type { MemberProblem } from '../../replication/log/problems.ts';
-import type { ReplicatedLogStatus } from '../../replication/log/replicated-log.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { Transport } from '../../core/transport.ts';
+import type { MemberProblem } from '../../host/log/problems.ts';
+import type { ReplicatedLogStatus } from '../../host/log/replicated-log.ts';
 import { isDetached, isBlockingProblem } from './cluster.ts';
 import type { PartEvent } from './part.ts';
 

@@ -3,21 +3,21 @@
  * cluster members for an overview. A part is an inspected component, such as a store or a job queue; a part of kind
  * `log` is a member of a replicated log.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import { meaningOf } from '../../base/core/error-meaning.ts';
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { isDefiniteRefusal } from '../../base/core/outcome.ts';
-import { withTimeout } from '../../base/waiting/index.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import type { Clock } from '../../core/clock.ts';
+import { meaningOf } from '../../core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { isDefiniteRefusal } from '../../core/outcome.ts';
+import { withTimeout } from '../../core/waiting/index.ts';
 import type { Tokens } from '../../traffic/http/tokens.ts';
 import { buildClusterView, type ClusterView } from './cluster.ts';
 import type { CommandRecord, Commands } from './commands.ts';
 import { readEvents, SHARED_EVENTS, type EventLog, type MemberEvent } from './events.ts';
 import { readLogStatus } from './log-status.ts';
 import type { ShownPayloads } from './options.ts';
-import { toErrorFields, type NamedPart } from './parts.ts';
 import type { PartCommand } from './part.ts';
+import { toErrorFields, type NamedPart } from './parts.ts';
 import type { PeerAnswer, PeerRequest, Peers } from './peers.ts';
 import { toJson, type Json } from './to-json.ts';
 import { ViewReader, type ViewRequest } from './views/view.ts';

@@ -1,5 +1,5 @@
 /** Lets `inspect` accept a whole app, by expanding it into the components ("parts") that the status page shows. */
-import { pickOptions } from '../../base/core/options.ts';
+import { pickOptions } from '../../core/options.ts';
 import type { App } from '../../services/app/app.ts';
 import { partsOf, type AppParts } from '../../services/app/create-app.ts';
 import type { CoordinationStore } from '../../services/coordination/store.ts';

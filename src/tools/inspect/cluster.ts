@@ -3,12 +3,12 @@
  * (healthy), `behind` or `away` (unavailable), and the cluster gets a verdict: a severity level and a one-sentence
  * summary.
  */
-import type { NodeId } from '../../base/core/node-id.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { resilience } from '../../base/quorum/analysis/availability.ts';
-import { isQuorum } from '../../base/quorum/decide.ts';
-import { isSystem, makeSystem, type QuorumSystem } from '../../base/quorum/system.ts';
-import type { MemberProblem } from '../../replication/log/problems.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { MemberProblem } from '../../host/log/problems.ts';
+import { resilience } from '../../quorum/analysis/availability.ts';
+import { isQuorum } from '../../quorum/decide.ts';
+import { isSystem, makeSystem, type QuorumSystem } from '../../quorum/system.ts';
 import { describeCapacity, NEARLY_FULL, type Capacity } from '../../replication/state/capacity.ts';
 import type { MemberEvent } from './events.ts';
 import type { Verdict } from './part.ts';

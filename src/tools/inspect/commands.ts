@@ -1,16 +1,10 @@
-import type { Clock } from '../../base/core/clock.ts';
-import {
-  describeValue,
-  InvalidOptionError,
-  isQuorateError,
-  OverloadedError,
-  QuorateError,
-} from '../../base/core/errors.ts';
-import { isPlain } from '../../base/core/is-plain.ts';
+import type { Clock } from '../../core/clock.ts';
+import { describeValue, InvalidOptionError, isQuorateError, OverloadedError, QuorateError } from '../../core/errors.ts';
+import { isPlain } from '../../core/is-plain.ts';
 import type { EventLog } from './events.ts';
 import { truncate } from './kinds/engine-reader.ts';
-import { toErrorFields, type NamedPart } from './parts.ts';
 import type { CommandArguments, PartArgument, PartCommand } from './part.ts';
+import { toErrorFields, type NamedPart } from './parts.ts';
 import { toJson, type Json } from './to-json.ts';
 
 /** The audit record of a command, whatever its outcome. */

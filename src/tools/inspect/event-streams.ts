@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { encoder } from '../../base/core/utf8.ts';
-import { onAbort } from '../../base/waiting/index.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import type { Clock } from '../../core/clock.ts';
+import { encoder } from '../../core/utf8.ts';
+import { onAbort } from '../../core/waiting/index.ts';
 import type { EventLog, InspectedEvent } from './events.ts';
 
 /** The limit on open streams. Each holds a connection, and only a few operators watch at a time. */

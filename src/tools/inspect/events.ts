@@ -1,6 +1,6 @@
 /** The event log of the status page, which collects events from each inspected component ("part"). */
-import type { Clock } from '../../base/core/clock.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { NodeId } from '../../core/node-id.ts';
 import type { PartEvent } from './part.ts';
 
 /** A {@link PartEvent} with where and when it happened. */

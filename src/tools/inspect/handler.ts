@@ -1,7 +1,7 @@
-import { readBody } from '../../base/core/body.ts';
-import { meaningOf } from '../../base/core/error-meaning.ts';
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { decoder } from '../../base/core/utf8.ts';
+import { readBody } from '../../core/body.ts';
+import { meaningOf } from '../../core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import { decoder } from '../../core/utf8.ts';
 import { checkSite, hostOf } from '../../traffic/http/cross-site.ts';
 import type { Api } from './api.ts';
 import type { EventStreams } from './event-streams.ts';

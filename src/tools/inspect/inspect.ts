@@ -1,7 +1,7 @@
-import { callListeners } from '../../base/core/call-listener.ts';
-import { Reporter } from '../../base/core/report.ts';
-import type { Transport } from '../../base/core/transport.ts';
-import { Lifetime } from '../../base/waiting/lifetime.ts';
+import { callListeners } from '../../core/call-listener.ts';
+import { Reporter } from '../../core/report.ts';
+import type { Transport } from '../../core/transport.ts';
+import { Lifetime } from '../../core/waiting/lifetime.ts';
 import { Api } from './api.ts';
 import { createAppMetrics, expandApps, type Inspected } from './app.ts';
 import { Commands } from './commands.ts';

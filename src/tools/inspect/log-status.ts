@@ -2,8 +2,8 @@
  * Parses the JSON status of a cluster member for the status page. It may come from another process and library version,
  * so missing or malformed fields get defaults.
  */
-import { isNodeId, type NodeId } from '../../base/core/node-id.ts';
-import { isSystem } from '../../base/quorum/system.ts';
+import { isNodeId, type NodeId } from '../../core/node-id.ts';
+import { isSystem } from '../../quorum/system.ts';
 import { parseCapacity } from '../../replication/state/capacity.ts';
 import type { LogStatus } from './cluster.ts';
 import type { Json } from './to-json.ts';

@@ -1,9 +1,9 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeys } from '../../base/core/options.ts';
-import type { ReportOptions } from '../../base/core/report.ts';
-import { systemClock } from '../../base/core/system.ts';
-import type { Transport } from '../../base/core/transport.ts';
+import type { Clock } from '../../core/clock.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkOptionKeys } from '../../core/options.ts';
+import type { ReportOptions } from '../../core/report.ts';
+import { systemClock } from '../../core/system.ts';
+import type { Transport } from '../../core/transport.ts';
 import { AllowedHosts } from '../../traffic/http/allowed-hosts.ts';
 import { Tokens, type Token } from '../../traffic/http/tokens.ts';
 import type { CommandRecord } from './commands.ts';

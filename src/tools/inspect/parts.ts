@@ -2,12 +2,12 @@
  * Registers the components ("parts") that the status page shows. It waits for those that are still opening, detects
  * each one's kind, and adds that kind's built-in checks, commands and events.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { checkRecord } from '../../base/core/options.ts';
-import { isError, reasonOf } from '../../base/core/reason.ts';
-import type { Report } from '../../base/core/report.ts';
-import { Lifetime } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../core/errors.ts';
+import { checkRecord } from '../../core/options.ts';
+import { isError, reasonOf } from '../../core/reason.ts';
+import type { Report } from '../../core/report.ts';
+import { Lifetime } from '../../core/waiting/index.ts';
 import { partsOf } from '../../services/app/create-app.ts';
 import type { CoordinationStore } from '../../services/coordination/store.ts';
 import type { Jobs } from '../../services/jobs/jobs.ts';

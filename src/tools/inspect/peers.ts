@@ -1,9 +1,9 @@
 /** Forwards API requests between the status pages ("inspections") of a cluster's members. */
-import type { Clock } from '../../base/core/clock.ts';
-import { QuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { Transport } from '../../base/core/transport.ts';
-import { ChannelRequests, type Requests } from '../../io/requests/request.ts';
+import type { Clock } from '../../core/clock.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { Transport } from '../../core/transport.ts';
+import { ChannelRequests, type Requests } from '../../host/requests/request.ts';
 
 /** The fields of an HTTP request that one member forwards to another. */
 export interface PeerRequest {

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { withTimeout } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { withTimeout } from '../../core/waiting/index.ts';
 import { toErrorFields, type NamedPart } from './parts.ts';
 
 /**

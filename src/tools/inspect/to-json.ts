@@ -1,8 +1,8 @@
-import { isBytes } from '../../base/core/bytes.ts';
-import { isDate } from '../../base/core/date.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import { isMap, isSet } from '../../base/core/realms.ts';
-import { isError } from '../../base/core/reason.ts';
+import { isBytes } from '../../core/bytes.ts';
+import { isDate } from '../../core/date.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { isMap, isSet } from '../../core/realms.ts';
+import { isError } from '../../core/reason.ts';
 
 /** A value that `JSON.stringify` writes without loss. */
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [name: string]: Json };

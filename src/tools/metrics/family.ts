@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import type { HistogramStatus } from '../../base/core/histogram.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import type { HistogramStatus } from '../../core/histogram.ts';
 import { limitText } from './format.ts';
 import type { Metric } from './metric.ts';
 import { checkedValue, checkNotPromise } from './values.ts';

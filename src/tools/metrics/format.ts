@@ -1,5 +1,5 @@
 /** The two text formats in which metrics are served: the Prometheus text format and OpenMetrics. */
-import type { HistogramStatus } from '../../base/core/histogram.ts';
+import type { HistogramStatus } from '../../core/histogram.ts';
 import type { Metric } from './metric.ts';
 
 /** The fields of a metric that determine its series names. */

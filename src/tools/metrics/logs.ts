@@ -1,12 +1,12 @@
 /** Logging helpers: a console log, a metric of log lines by level, and logging of the events of nodes and monitors. */
-import { consoleArgs, toLog, type Log, type Logger, type LogLevel } from '../../base/core/log.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
+import { consoleArgs, toLog, type Log, type Logger, type LogLevel } from '../../core/log.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { Heartbeats } from '../../detector/heartbeats/heartbeats.ts';
+import type { MultiPaxosNode } from '../../paxos/multi-paxos/node.ts';
+import type { RaftNode } from '../../raft/node.ts';
 import type { Membership } from '../../replication/membership/membership.ts';
-import type { MultiPaxosNode } from '../../replication/paxos/multi-paxos/node.ts';
-import type { RaftNode } from '../../replication/raft/node.ts';
-import type { Heartbeats } from '../../traffic/detector/heartbeats/heartbeats.ts';
-import { collector, type Collector } from './metrics.ts';
 import { counter } from './metric.ts';
+import { collector, type Collector } from './metrics.ts';
 
 /**
  * A log that writes to `console`. All levels go to standard error, so that standard output stays free for the program,

@@ -1,4 +1,4 @@
-import type { HistogramStatus } from '../../base/core/histogram.ts';
+import type { HistogramStatus } from '../../core/histogram.ts';
 
 /**
  * The value of a metric. `true` is 1 and `false` is 0; `null` and `undefined` are omitted. Histograms use a

@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { type Report, type ReportOptions, Reporter } from '../../core/report.ts';
 import { shareSeries } from './fair-share.ts';
 import { readFamily, type Labels, type MetricFamily } from './family.ts';
 import { counter, gauge, type Metric } from './metric.ts';

@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
 import { seriesOf, type Labels, type MetricFamily } from './family.ts';
 import { chooseFormat, familyName, reservedNames, type ExpositionFormat, type MetricIdentity } from './format.ts';
 import type { Metrics } from './metrics.ts';

@@ -1,6 +1,6 @@
 /** Validates the values that a metric's `read` function returns during a scrape. */
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import type { HistogramStatus } from '../../base/core/histogram.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import type { HistogramStatus } from '../../core/histogram.ts';
 import type { Metric } from './metric.ts';
 
 /** A numeric string, as database drivers return for counts and sums. */

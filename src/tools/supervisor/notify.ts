@@ -1,5 +1,5 @@
 import { renameSync, writeFileSync } from 'node:fs';
-import { checkOptionKeys } from '../../base/core/options.ts';
+import { checkOptionKeys } from '../../core/options.ts';
 
 /** What a program tells its supervisor. */
 export interface Notice {

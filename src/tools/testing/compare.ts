@@ -1,8 +1,8 @@
 /** Deep comparison and short formatting of values, for the assertion messages of the test kits. */
-import { isBytes } from '../../base/core/bytes.ts';
-import { isDate } from '../../base/core/date.ts';
-import { isMap, isSet } from '../../base/core/realms.ts';
-import { isError } from '../../base/core/reason.ts';
+import { isBytes } from '../../core/bytes.ts';
+import { isDate } from '../../core/date.ts';
+import { isMap, isSet } from '../../core/realms.ts';
+import { isError } from '../../core/reason.ts';
 
 /** The maximum length of a value in an error message. */
 const SHOWN_CHARACTERS = 200;

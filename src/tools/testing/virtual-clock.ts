@@ -1,8 +1,8 @@
 /** A manually advanced clock for tests. Its `run` method also lets promise chains finish between timers. */
-import { EventQueue } from '../../base/collections/event-queue.ts';
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { checkNumber } from '../../base/core/options.ts';
-import { inMicrotask } from '../../base/core/microtask.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { EventQueue } from '../../core/collections/event-queue.ts';
+import { inMicrotask } from '../../core/microtask.ts';
+import { checkNumber } from '../../core/options.ts';
 import { checkDelay } from './simulation/settings.ts';
 
 interface Timer {

@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
 import { hashText } from './hash-key.ts';
 
 /** The maximum filter size: 512 MiB. */

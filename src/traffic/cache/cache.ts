@@ -1,11 +1,11 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { type Report, Reporter, type Warner } from '../../base/core/report.ts';
-import { ignoreRejection } from '../../base/core/callback-results.ts';
-import { CachedTime, checkSignal } from '../../base/waiting/index.ts';
-import { isOutOfTime } from '../resilience/verdict.ts';
-import { EvictionQueue } from './eviction-queue.ts';
+import { ignoreRejection } from '../../core/callback-results.ts';
+import { isOutOfTime } from '../../core/calls/verdict.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { type Report, Reporter, type Warner } from '../../core/report.ts';
+import { CachedTime, checkSignal } from '../../core/waiting/index.ts';
 import { Entry, type EvictionPolicy } from './entry.ts';
+import { EvictionQueue } from './eviction-queue.ts';
 import {
   resolveOptions,
   type CacheOptions,

@@ -1,8 +1,8 @@
-import { isPromise } from '../../base/core/callback-results.ts';
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { OverloadedError } from '../../base/core/errors.ts';
-import type { Report } from '../../base/core/report.ts';
-import { soon } from '../../base/waiting/index.ts';
+import { isPromise } from '../../core/callback-results.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { OverloadedError } from '../../core/errors.ts';
+import type { Report } from '../../core/report.ts';
+import { soon } from '../../core/waiting/index.ts';
 import type { EvictionReason } from './options.ts';
 
 type Eviction<Key, Value> = [value: Value, key: Key, reason: EvictionReason];

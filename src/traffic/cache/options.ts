@@ -1,8 +1,8 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import type { LogOptions } from '../../base/core/report.ts';
-import { systemRandom, systemClock } from '../../base/core/system.ts';
+import type { Clock } from '../../core/clock.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import type { LogOptions } from '../../core/report.ts';
+import { systemRandom, systemClock } from '../../core/system.ts';
 import type { EvictionPolicy, EvictionPolicyClass } from './entry.ts';
 import { GuardedSieve } from './guarded-sieve.ts';
 

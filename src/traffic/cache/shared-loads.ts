@@ -1,10 +1,10 @@
 /** Merges the concurrent loads of a key, and decides which loaded values a `Cache` may store. */
-import { evictOldest } from '../../base/collections/evict.ts';
-import { isOwnTimeout, rejectWithCallerStack } from '../../base/core/caller-stack.ts';
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { describeValue, OverloadedError, TimeoutError } from '../../base/core/errors.ts';
-import { throwIfFailure } from '../../base/core/response.ts';
-import { Deadlines, timerBackup, watchTimeout, holdRequest } from '../../base/waiting/index.ts';
+import { isOwnTimeout, rejectWithCallerStack } from '../../core/caller-stack.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { evictOldest } from '../../core/collections/evict.ts';
+import { describeValue, OverloadedError, TimeoutError } from '../../core/errors.ts';
+import { throwIfFailure } from '../../core/response.ts';
+import { Deadlines, timerBackup, watchTimeout, holdRequest } from '../../core/waiting/index.ts';
 import type { EvictionQueue } from './eviction-queue.ts';
 import type { LoadContext, Loader } from './options.ts';
 

@@ -1,7 +1,7 @@
-import { describeValue, QuorateError } from '../../base/core/errors.ts';
-import { isErrorStatus, responseStatusOf } from '../../base/core/http-status.ts';
-import { isError } from '../../base/core/reason.ts';
-import { failedStatusOf } from '../../base/core/response.ts';
+import { describeValue, QuorateError } from '../../core/errors.ts';
+import { isErrorStatus, responseStatusOf } from '../../core/http-status.ts';
+import { isError } from '../../core/reason.ts';
+import { failedStatusOf } from '../../core/response.ts';
 
 /**
  * Returns the failure that a user's check reports through its result instead of by throwing, or `null`.

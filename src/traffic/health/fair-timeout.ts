@@ -1,5 +1,5 @@
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { onDeadline } from '../../base/waiting/index.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { onDeadline } from '../../core/waiting/index.ts';
 
 /**
  * Calls `expire` after `ms`, not counting most of the time for which this process was blocked. The wait is split into

@@ -2,24 +2,18 @@
  * Active health checks: `HealthChecks` probes each server periodically, and changes its health only after several equal
  * results in a row.
  */
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import {
-  ClosedError,
-  InvalidOptionError,
-  OverloadedError,
-  QuorateError,
-  TimeoutError,
-} from '../../base/core/errors.ts';
-import { Listeners } from '../../base/core/listeners.ts';
-import { checkNumber, checkOptionKeys, checkFunction } from '../../base/core/options.ts';
-import { isResourceExhausted } from '../../base/core/reason.ts';
-import { type LogOptions, type Report, Reporter } from '../../base/core/report.ts';
-import { systemRandom, systemClock } from '../../base/core/system.ts';
-import { markAsBackground, holdRequest, Lifetime } from '../../base/waiting/index.ts';
+import type { HealthSource } from '../../balancer/health/health-source.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { ClosedError, InvalidOptionError, OverloadedError, QuorateError, TimeoutError } from '../../core/errors.ts';
+import { Listeners } from '../../core/listeners.ts';
+import { checkNumber, checkOptionKeys, checkFunction } from '../../core/options.ts';
+import { isResourceExhausted } from '../../core/reason.ts';
+import { type LogOptions, type Report, Reporter } from '../../core/report.ts';
+import { systemRandom, systemClock } from '../../core/system.ts';
+import { markAsBackground, holdRequest, Lifetime } from '../../core/waiting/index.ts';
 import { failureFromResult } from './check-results.ts';
 import { onFairTimeout } from './fair-timeout.ts';
 import { ScaleUp } from './scale-up.ts';
-import type { HealthSource } from './health-source.ts';
 
 /** The health of a server, as plain data. */
 export interface ThresholdState {

@@ -1,6 +1,6 @@
 /** The actions and options of a rolling restart. */
-import type { Clock } from '../../base/core/clock.ts';
-import type { ReportOptions } from '../../base/core/report.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { ReportOptions } from '../../core/report.ts';
 
 /** The steps for each server, in this order. */
 export type RestartStep = 'check' | 'drain' | 'idle' | 'stop' | 'start' | 'healthy' | 'admit';

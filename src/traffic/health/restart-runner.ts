@@ -1,11 +1,11 @@
 /** Takes one server at a time through the steps of a restart or a rollback. */
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { TimeoutError } from '../../base/core/errors.ts';
-import { checkNumber } from '../../base/core/options.ts';
-import { type Report, Reporter } from '../../base/core/report.ts';
-import { throwIfFailure } from '../../base/core/response.ts';
-import { systemClock } from '../../base/core/system.ts';
-import { sleep, sleepInBackground } from '../../base/waiting/index.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { TimeoutError } from '../../core/errors.ts';
+import { checkNumber } from '../../core/options.ts';
+import { type Report, Reporter } from '../../core/report.ts';
+import { throwIfFailure } from '../../core/response.ts';
+import { systemClock } from '../../core/system.ts';
+import { sleep, sleepInBackground } from '../../core/waiting/index.ts';
 import { failureFromResult } from './check-results.ts';
 import { onFairTimeout } from './fair-timeout.ts';
 import type { RestartActions, RestartProgress, RestartStep, RollingRestartOptions } from './restart-options.ts';

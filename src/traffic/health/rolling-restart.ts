@@ -1,10 +1,10 @@
 /** Restarts a group of servers one at a time, without failing requests, and can roll back if a restart fails. */
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { checkList, checkOptionKeys, checkFunction } from '../../base/core/options.ts';
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { reasonOf } from '../../base/core/reason.ts';
-import { systemClock } from '../../base/core/system.ts';
-import { checkSignal, holdProcessUntil } from '../../base/waiting/index.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { checkList, checkOptionKeys, checkFunction } from '../../core/options.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
+import { reasonOf } from '../../core/reason.ts';
+import { systemClock } from '../../core/system.ts';
+import { checkSignal, holdProcessUntil } from '../../core/waiting/index.ts';
 import type { RestartActions, RestartStep, RollingRestartOptions } from './restart-options.ts';
 import { RestartRunner, StepError } from './restart-runner.ts';
 

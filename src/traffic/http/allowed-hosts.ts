@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkList } from '../../base/core/options.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkList } from '../../core/options.ts';
 
 /** A valid `Host` header: a name, an IPv4 address or a bracketed IPv6 address, with an optional port. */
 const HOST = /^(?:[\w.-]+|\[[\da-f:.]+\])(?::\d{1,5})?$/i;

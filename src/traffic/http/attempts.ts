@@ -1,8 +1,8 @@
 /** The retry rules for HTTP requests, shared by `balancedFetch` and the reverse proxy. */
-import { isQuorateError } from '../../base/core/errors.ts';
-import type { Lease, PickView } from '../balancer/balancer.ts';
-import type { HttpRequest } from '../balancer/keys/http-request.ts';
-import { AttemptTracker } from '../balancer/layers/attempts.ts';
+import type { Lease, PickView } from '../../balancer/balancer.ts';
+import type { HttpRequest } from '../../balancer/keys/http-request.ts';
+import { AttemptTracker } from '../../balancer/layers/attempts.ts';
+import { isQuorateError } from '../../core/errors.ts';
 import { NoAnswerError, type FailedAttempt } from './errors.ts';
 import { mayRepeatCall, parseErrorField } from './failed-calls.ts';
 import type { ServerPool } from './server-pool.ts';

@@ -2,21 +2,19 @@
  * Client-side load balancing for `fetch`: picks a server for each request, enforces timeouts, and retries on another
  * server when that is safe.
  */
-import { Reporter } from '../../base/core/report.ts';
-import type { ReadyOptions } from '../../io/requests/ready-options.ts';
-import { wasNotSent } from '../../base/core/error-meaning.ts';
-import { TimeoutError } from '../../base/core/errors.ts';
-import { checkOptionKeys } from '../../base/core/options.ts';
-import { causesOf, isResourceExhausted } from '../../base/core/reason.ts';
-import { Deadlines, holdProcess, unlessAborted } from '../../base/waiting/index.ts';
-import { resolveFetch } from '../../io/client/platform-fetch.ts';
-import { ABORTED, FAILED, resultOf } from '../balancer/layers/attempts.ts';
+import { ABORTED, FAILED, resultOf } from '../../balancer/layers/attempts.ts';
+import { QueueTime } from '../../balancer/layers/queue-time.ts';
+import { wasNotSent } from '../../core/error-meaning.ts';
+import { TimeoutError } from '../../core/errors.ts';
+import { checkOptionKeys } from '../../core/options.ts';
+import { causesOf, isResourceExhausted } from '../../core/reason.ts';
+import { Reporter } from '../../core/report.ts';
+import { Deadlines, holdProcess, unlessAborted } from '../../core/waiting/index.ts';
+import { resolveFetch } from '../../engines/client/platform-fetch.ts';
+import type { ReadyOptions } from '../../host/requests/ready-options.ts';
 import type { HealthCheck } from '../health/health-checks.ts';
-import { isRefusal, REFUSAL } from './response-times.ts';
-import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.ts';
 import { HttpAttempts, isRepeatable } from './attempts.ts';
 import { callTimeoutOf, ERROR_FIELD, isFailure } from './failed-calls.ts';
-import { QueueTime } from '../balancer/layers/queue-time.ts';
 import { fetchTrackingRedirect, mayHideEffect, tracksRedirect } from './redirects.ts';
 import {
   checkRequest,
@@ -26,6 +24,8 @@ import {
   readRequest,
   type BalancedRequest,
 } from './request.ts';
+import { isRefusal, REFUSAL } from './response-times.ts';
+import { ResponseWatcher, discard, FetchAttempt } from './response-watcher.ts';
 import { parseOrigin, SERVERS_KEYS, type FixedServers, type ServersOptions } from './server-options.ts';
 import { pathChecks, ServerPool } from './server-pool.ts';
 import type { ServerStatus, ServerLease } from './server.ts';

@@ -1,5 +1,5 @@
 /** Protection against cross-site request forgery (CSRF), based on the headers that browsers add. */
-import { QuorateError } from '../../base/core/errors.ts';
+import { QuorateError } from '../../core/errors.ts';
 
 /** The request's host, including the port. */
 export function hostOf({ headers, url }: Request): string {

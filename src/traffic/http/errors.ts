@@ -1,6 +1,6 @@
-import { QuorateError, type Outcome } from '../../base/core/errors.ts';
-import { isErrorOf } from '../../base/core/realms.ts';
-import { causesOf, reasonOf } from '../../base/core/reason.ts';
+import { QuorateError, type Outcome } from '../../core/errors.ts';
+import { isErrorOf } from '../../core/realms.ts';
+import { causesOf, reasonOf } from '../../core/reason.ts';
 
 /** An attempt that failed. */
 export interface FailedAttempt {

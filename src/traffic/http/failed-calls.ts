@@ -2,8 +2,8 @@
  * Lets HTTP balancers and proxies recognise failed RPC calls, so that they can decide whether to retry and whether to
  * blame the server.
  */
-import { meaningOf } from '../../base/core/error-meaning.ts';
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
+import { meaningOf } from '../../core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
 
 /**
  * The response header in which an RPC server reports an error as `code; outcome`, such as `draining; failed`. The HTTP

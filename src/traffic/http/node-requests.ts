@@ -1,5 +1,5 @@
 /** Lets a `fetch`-style handler find the Node.js request behind its `Request`, without importing Node.js modules. */
-import { INTERNALS } from '../../base/core/copies.ts';
+import { INTERNALS } from '../../core/copies.ts';
 
 interface Socket {
   readonly remoteAddress?: string | undefined;

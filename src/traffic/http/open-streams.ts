@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/core/clock.ts';
-import type { Lease } from '../balancer/balancer.ts';
+import type { Lease } from '../../balancer/balancer.ts';
+import type { Clock } from '../../core/clock.ts';
 
 /** A response that streams for longer than this is taken for a subscription, which says nothing about the server's load. */
 const MAX_STREAM_MS = 60_000;

@@ -3,10 +3,10 @@
  * not, because the first server may already have processed the request. So `balancedFetch` must know whether a redirect
  * happened.
  */
-import { platformFetch } from '../../io/client/platform-fetch.ts';
-import { discard, type FetchAttempt } from './response-watcher.ts';
+import { platformFetch } from '../../engines/client/platform-fetch.ts';
 import type { Fetch } from './balanced-fetch.ts';
 import { inputFor, type BalancedRequest } from './request.ts';
+import { discard, type FetchAttempt } from './response-watcher.ts';
 
 const REDIRECTS = [301, 302, 303, 307, 308];
 /** Headers that are removed when a redirect turns the request into a GET. */

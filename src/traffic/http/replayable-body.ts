@@ -1,5 +1,5 @@
 /** Buffers the single-use body of a `Request`, so that `balancedFetch` can send it again on a retry. */
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
 
 /**
  * How much of a streamed body is buffered for retries. If more data follows, the buffer is dropped, and the request

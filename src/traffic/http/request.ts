@@ -2,9 +2,9 @@
  * Validates and copies the arguments of a `balancedFetch` call, so that the same request can be sent to several servers
  * in turn.
  */
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { causesOf } from '../../base/core/reason.ts';
-import { checkSignal } from '../../base/waiting/index.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { causesOf } from '../../core/reason.ts';
+import { checkSignal } from '../../core/waiting/index.ts';
 import type { RetryableRequest } from './attempts.ts';
 import { ReplayableBody } from './replayable-body.ts';
 

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { observeLease, type Lease, type RequestResult } from '../balancer/balancer.ts';
-import type { Member } from '../balancer/members.ts';
+import { observeLease, type Lease, type RequestResult } from '../../balancer/balancer.ts';
+import type { Member } from '../../balancer/members.ts';
+import type { Clock } from '../../core/clock.ts';
 
 /**
  * The minimum time without a successful request that counts as a stall. A shorter gap may be a garbage collection

@@ -2,13 +2,13 @@
  * Detects when the caller of `balancedFetch` has finished reading a response body. Until then, the request counts as in
  * flight on its server.
  */
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { Deadlines, linkAbort, holdRequest } from '../../base/waiting/index.ts';
-import { isErrorOf } from '../../base/core/realms.ts';
-import type { RequestResult } from '../balancer/balancer.ts';
-import { ABORTED, ANSWERED, resultOf } from '../balancer/layers/attempts.ts';
-import type { QueueTime } from '../balancer/layers/queue-time.ts';
-import { discardBody } from '../resilience/http-answers.ts';
+import type { RequestResult } from '../../balancer/balancer.ts';
+import { ABORTED, ANSWERED, resultOf } from '../../balancer/layers/attempts.ts';
+import type { QueueTime } from '../../balancer/layers/queue-time.ts';
+import { discardBody } from '../../core/calls/http-answers.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { isErrorOf } from '../../core/realms.ts';
+import { Deadlines, linkAbort, holdRequest } from '../../core/waiting/index.ts';
 import type { ServerLease } from './server.ts';
 
 /** How long an unread response keeps its server counted as busy. The body remains readable afterwards. */

@@ -1,16 +1,16 @@
 /** The options that `balancedFetch` and `reverseProxy` share, and the parsing of their server lists. */
-import type { Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { isRecord } from '../../base/core/members.ts';
-import { checkList, checkNumber } from '../../base/core/options.ts';
-import type { LogOptions } from '../../base/core/report.ts';
-import type { Balancer } from '../balancer/balancer.ts';
-import { USE_ENDPOINTS_HINT } from '../members/follow-source.ts';
-import type { HttpRequest } from '../balancer/keys/http-request.ts';
-import type { Endpoint } from '../members/endpoint.ts';
+import type { Balancer } from '../../balancer/balancer.ts';
+import type { HttpRequest } from '../../balancer/keys/http-request.ts';
+import type { OutlierEjectionOptions } from '../../balancer/layers/outlier-ejection.ts';
+import type { RetryBudget } from '../../core/calls/retry-budget.ts';
+import type { Clock } from '../../core/clock.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { isRecord } from '../../core/members.ts';
+import { checkList, checkNumber } from '../../core/options.ts';
+import type { LogOptions } from '../../core/report.ts';
+import type { Endpoint } from '../../host/members/endpoint.ts';
+import { USE_ENDPOINTS_HINT } from '../../host/members/follow-source.ts';
 import type { HealthChecksOptions, IsHealthyOptions } from '../health/health-checks.ts';
-import type { OutlierEjectionOptions } from '../balancer/layers/outlier-ejection.ts';
-import type { RetryBudget } from '../resilience/retry-budget.ts';
 
 /**
  * A server, with an optional weight: a URL such as `http://10.0.0.1:8080`, or an address such as `10.0.0.1:8080`, which

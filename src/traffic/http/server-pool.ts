@@ -2,42 +2,44 @@
  * The server pool behind `balancedFetch` and the proxies. It assembles a balancer from the user's options, and keeps
  * its server list up to date.
  */
-import type { ReadyOptions } from '../../io/requests/ready-options.ts';
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError, isQuorateError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { reasonOf } from '../../base/core/reason.ts';
-import { type Warner, Reporter } from '../../base/core/report.ts';
-import { systemRandom, isWorkerd, systemClock } from '../../base/core/system.ts';
-import { RendezvousHash } from '../../base/hashing/rendezvous.ts';
-import { onAbort, waitAtMost, Lifetime } from '../../base/waiting/index.ts';
-import type { Balancer, Lease, PickView } from '../balancer/balancer.ts';
-import { ConsistentHashing } from '../balancer/consistent-hashing.ts';
-import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
-import { noServersReason, type ApplyList } from '../members/follow-source.ts';
-import type { HttpRequest } from '../balancer/keys/http-request.ts';
-import { createDefaultBudget, defaultLimits, type DefaultLimits } from '../balancer/layers/attempts.ts';
-import { ByPriority } from '../balancer/layers/by-priority.ts';
-import { effectiveState } from '../balancer/layers/effective-state.ts';
-import { HealthGate } from '../balancer/layers/health-gate.ts';
-import { walkLayers } from '../balancer/layers/layer.ts';
-import { OutlierEjection } from '../balancer/layers/outlier-ejection.ts';
-import { queueOf, type ServerQueue } from '../balancer/layers/server-queue.ts';
-import { SessionTable } from '../balancer/layers/sessions/session-table.ts';
-import { isMemberSource } from '../members/member-source.ts';
-import { SourceFollower } from '../members/source-follower.ts';
-import { OUT_OF_SERVICE } from '../balancer/reasons.ts';
-import { replaceNodes } from '../balancer/replace-nodes.ts';
-import type { Endpoint } from '../members/endpoint.ts';
+import type { Balancer, Lease, PickView } from '../../balancer/balancer.ts';
+import { ConsistentHashing } from '../../balancer/consistent-hashing.ts';
+import { applyingTo, checkPriorities } from '../../balancer/endpoints/follow-endpoints.ts';
+import type { HttpRequest } from '../../balancer/keys/http-request.ts';
+import { createDefaultBudget, defaultLimits, type DefaultLimits } from '../../balancer/layers/attempts.ts';
+import { ByPriority } from '../../balancer/layers/by-priority.ts';
+import { effectiveState } from '../../balancer/layers/effective-state.ts';
+import { HealthGate } from '../../balancer/layers/health-gate.ts';
+import { walkLayers } from '../../balancer/layers/layer.ts';
+import { OutlierEjection } from '../../balancer/layers/outlier-ejection.ts';
+import { queueOf, type ServerQueue } from '../../balancer/layers/server-queue.ts';
+import { SessionTable } from '../../balancer/layers/sessions/session-table.ts';
+import { OUT_OF_SERVICE } from '../../balancer/reasons.ts';
+import { replaceNodes } from '../../balancer/replace-nodes.ts';
+import type { RetryBudget } from '../../core/calls/retry-budget.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { InvalidOptionError, isQuorateError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { reasonOf } from '../../core/reason.ts';
+import { type Warner, Reporter } from '../../core/report.ts';
+import { systemRandom, isWorkerd, systemClock } from '../../core/system.ts';
+import { onAbort, waitAtMost, Lifetime } from '../../core/waiting/index.ts';
+import { RendezvousHash } from '../../hashing/rendezvous.ts';
+import type { Endpoint } from '../../host/members/endpoint.ts';
+import { noServersReason, type ApplyList } from '../../host/members/follow-source.ts';
+import { isMemberSource } from '../../host/members/member-source.ts';
+import { SourceFollower } from '../../host/members/source-follower.ts';
+import type { ReadyOptions } from '../../host/requests/ready-options.ts';
 import {
   HealthChecks,
   type HealthCheck,
   type HealthChecksOptions,
   type IsHealthyOptions,
 } from '../health/health-checks.ts';
-import type { RetryBudget } from '../resilience/retry-budget.ts';
 import { isRepeatable, type RetryableRequest } from './attempts.ts';
 import { underlyingCause, NoServerError } from './errors.ts';
+import { OpenStreams, type CountedLoad } from './open-streams.ts';
+import { ResponseTimes } from './response-times.ts';
 import {
   parseFixedServers,
   parseOrigin,
@@ -50,8 +52,6 @@ import {
   type ServersOptions,
 } from './server-options.ts';
 import { ServerSet, ServerLease, type PooledServer, type ServerStatus } from './server.ts';
-import { OpenStreams, type CountedLoad } from './open-streams.ts';
-import { ResponseTimes } from './response-times.ts';
 import { sessionLearner, type LearnSession, type StickySettings } from './sticky.ts';
 import { WeightedLeastBusy } from './weighted-least-busy.ts';
 

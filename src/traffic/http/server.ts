@@ -2,16 +2,16 @@
  * The bookkeeping of a `ServerPool`: each server's open requests and counters, and the draining of servers that are
  * taken out of service.
  */
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError, TimeoutError } from '../../base/core/errors.ts';
-import { onDeadline, holdProcessUntil } from '../../base/waiting/index.ts';
-import type { Balancer, Lease, NodeState, RequestResult } from '../balancer/balancer.ts';
-import { ABORTED } from '../balancer/layers/attempts.ts';
-import { DRAINED, setReasons } from '../balancer/reasons.ts';
+import type { Balancer, Lease, NodeState, RequestResult } from '../../balancer/balancer.ts';
+import { ABORTED } from '../../balancer/layers/attempts.ts';
+import { DRAINED, setReasons } from '../../balancer/reasons.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { InvalidOptionError, TimeoutError } from '../../core/errors.ts';
+import { onDeadline, holdProcessUntil } from '../../core/waiting/index.ts';
 import type { HealthChecks } from '../health/health-checks.ts';
 import { OpenList, type OpenListItem } from './node/open-list.ts';
-import type { ListedServer } from './server-options.ts';
 import type { CountedLoad } from './open-streams.ts';
+import type { ListedServer } from './server-options.ts';
 
 /** The maximum number of removed servers whose URLs are remembered, so that `drain` still accepts them. */
 const MAX_REMOVED = 1000;

@@ -1,9 +1,9 @@
 /** Sticky sessions that a pool keeps in a table: their options, and the ids that servers issue. */
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeys, pickOptions } from '../../base/core/options.ts';
-import type { Warner } from '../../base/core/report.ts';
-import { cookieKey, cookiePairs, headerKey, type HttpRequest } from '../balancer/keys/http-request.ts';
-import type { SessionTable, SessionTableOptions } from '../balancer/layers/sessions/session-table.ts';
+import { cookieKey, cookiePairs, headerKey, type HttpRequest } from '../../balancer/keys/http-request.ts';
+import type { SessionTable, SessionTableOptions } from '../../balancer/layers/sessions/session-table.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { checkOptionKeys, pickOptions } from '../../core/options.ts';
+import type { Warner } from '../../core/report.ts';
 
 /** The header or cookie that identifies a session. Requests with the same value go to the same server. */
 export type StickyBy =

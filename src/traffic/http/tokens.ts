@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { encoder } from '../../base/core/utf8.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { encoder } from '../../core/utf8.ts';
 
 /**
  * The bearer tokens that grant access: one token that everyone shares, or an object that maps the names of people and

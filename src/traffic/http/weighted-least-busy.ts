@@ -1,8 +1,8 @@
-import { sum } from '../../base/core/arithmetic.ts';
-import { observeLease, type Lease, type NodesLike, type PickView } from '../balancer/balancer.ts';
-import { MIN_RELATIVE_WEIGHT, pickByCredit } from '../balancer/candidates.ts';
-import { hasEqualWeights, type Member } from '../balancer/members.ts';
-import { NginxLeastConnections, type SmoothMember } from '../balancer/nginx-least-connections.ts';
+import { observeLease, type Lease, type NodesLike, type PickView } from '../../balancer/balancer.ts';
+import { MIN_RELATIVE_WEIGHT, pickByCredit } from '../../balancer/candidates.ts';
+import { hasEqualWeights, type Member } from '../../balancer/members.ts';
+import { NginxLeastConnections, type SmoothMember } from '../../balancer/nginx-least-connections.ts';
+import { sum } from '../../core/arithmetic.ts';
 import type { CountedLoad, OpenStreams } from './open-streams.ts';
 import type { ResponseTimes } from './response-times.ts';
 

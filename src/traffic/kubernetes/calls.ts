@@ -1,5 +1,5 @@
 /** Describes calls to the Kubernetes API, and builds their URL paths. */
-import { InvalidOptionError } from '../../base/core/errors.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
 
 /** A namespaced Kubernetes resource type. */
 export interface Resource {

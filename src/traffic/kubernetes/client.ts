@@ -1,10 +1,10 @@
 /** A minimal client of the Kubernetes API server: single requests and watches, with timeouts and token renewal. */
-import type { Clock } from '../../base/core/clock.ts';
-import { wasNotSent } from '../../base/core/error-meaning.ts';
-import { ClosedError, isQuorateError, TimeoutError, QuorateError } from '../../base/core/errors.ts';
-import { tryParseJson } from '../../base/core/json.ts';
-import { reasonOf } from '../../base/core/reason.ts';
-import { parseRetryAfter } from '../../base/core/system.ts';
+import type { Clock } from '../../core/clock.ts';
+import { wasNotSent } from '../../core/error-meaning.ts';
+import { ClosedError, isQuorateError, TimeoutError, QuorateError } from '../../core/errors.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { reasonOf } from '../../core/reason.ts';
+import { parseRetryAfter } from '../../core/system.ts';
 import {
   checkSignal,
   markAsBackground,
@@ -12,10 +12,10 @@ import {
   withAnySignal,
   withTimeout,
   Lifetime,
-} from '../../base/waiting/index.ts';
-import { parseObject, readLines, readWhole, type JsonFields } from './responses.ts';
+} from '../../core/waiting/index.ts';
 import { describeCall, METHODS, pathOf, type ApiCall } from './calls.ts';
 import { errorOfResponse } from './errors.ts';
+import { parseObject, readLines, readWhole, type JsonFields } from './responses.ts';
 
 /** The client's bearer token, and the certificate authority that verifies the server. */
 export interface Credentials {

@@ -1,13 +1,13 @@
 /** Service discovery on Kubernetes: watches the EndpointSlices of a Service, and yields the addresses of its pods. */
-import type { Follower } from '../../base/waiting/feed.ts';
-import { QuorateError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { type Report, type ReportOptions, Reporter } from '../../base/core/report.ts';
-import { systemRandom } from '../../base/core/system.ts';
-import { Feed, onAbort } from '../../base/waiting/index.ts';
-import type { EndpointSource } from '../members/member-source.ts';
-import type { Endpoint } from '../members/endpoint.ts';
-import { viewFor } from '../members/sources.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { type Report, type ReportOptions, Reporter } from '../../core/report.ts';
+import { systemRandom } from '../../core/system.ts';
+import type { Follower } from '../../core/waiting/feed.ts';
+import { Feed, onAbort } from '../../core/waiting/index.ts';
+import type { Endpoint } from '../../host/members/endpoint.ts';
+import type { EndpointSource } from '../../host/members/member-source.ts';
+import { viewFor } from '../../host/members/sources.ts';
 import { checkLabel } from './calls.ts';
 import type { KubernetesClient } from './client.ts';
 import { ListWatch } from './list-watch.ts';

@@ -1,8 +1,8 @@
-import type { ErrorCode } from '../../base/core/error-table.ts';
-import { QuorateError, type Outcome } from '../../base/core/errors.ts';
-import { parseWaitMs } from '../../base/core/reason.ts';
-import { fieldsOf } from './responses.ts';
+import type { ErrorCode } from '../../core/error-table.ts';
+import { QuorateError, type Outcome } from '../../core/errors.ts';
+import { parseWaitMs } from '../../core/reason.ts';
 import { describeCall, type ApiCall } from './calls.ts';
+import { fieldsOf } from './responses.ts';
 
 /**
  * The API server answered with an error. The message quotes the server's answer.

@@ -2,14 +2,14 @@
  * The Kubernetes list-and-watch pattern: list all objects once, then apply a stream of changes, and list again if the
  * stream cannot be resumed.
  */
-import { isQuorateError, QuorateError } from '../../base/core/errors.ts';
-import { retryAfterOf } from '../../base/core/reason.ts';
-import type { Report } from '../../base/core/report.ts';
-import { backOffMs, sleepInBackground, type BackOff } from '../../base/waiting/index.ts';
-import { fieldsOf, malformedAnswer, type JsonFields } from './responses.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
+import { retryAfterOf } from '../../core/reason.ts';
+import type { Report } from '../../core/report.ts';
+import { backOffMs, sleepInBackground, type BackOff } from '../../core/waiting/index.ts';
 import { describeCall, type ApiCall } from './calls.ts';
 import type { KubernetesClient } from './client.ts';
 import { errorOfResponse } from './errors.ts';
+import { fieldsOf, malformedAnswer, type JsonFields } from './responses.ts';
 
 /** A local cache of Kubernetes objects. A method that throws must leave it unchanged. */
 export interface ObjectCache {

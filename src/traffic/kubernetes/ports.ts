@@ -1,5 +1,5 @@
 /** Decides which port of a Kubernetes Service to send requests to. */
-import { describeValue } from '../../base/core/errors.ts';
+import { describeValue } from '../../core/errors.ts';
 
 /** A port of an EndpointSlice. */
 export interface SlicePort {

@@ -1,8 +1,8 @@
 /** Reads and parses the response bodies of the Kubernetes API server, with a size limit. */
-import { ByteCollector } from '../../base/core/body.ts';
-import { MalformedError, QuorateError } from '../../base/core/errors.ts';
-import { tryParseJson } from '../../base/core/json.ts';
-import { decoder } from '../../base/core/utf8.ts';
+import { ByteCollector } from '../../core/body.ts';
+import { MalformedError, QuorateError } from '../../core/errors.ts';
+import { tryParseJson } from '../../core/json.ts';
+import { decoder } from '../../core/utf8.ts';
 import { describeCall, type ApiCall } from './calls.ts';
 
 /** An unvalidated JSON object from the server. */

@@ -1,10 +1,10 @@
 /** Converts the EndpointSlices of a Kubernetes Service, each of which lists some of its pods, into one server list. */
-import { formatAddress } from '../../base/core/address.ts';
-import { describeValue, MalformedError, QuorateError } from '../../base/core/errors.ts';
-import type { Endpoint } from '../members/endpoint.ts';
-import { fieldsOf, type JsonFields } from './responses.ts';
+import { formatAddress } from '../../core/address.ts';
+import { describeValue, MalformedError, QuorateError } from '../../core/errors.ts';
+import type { Endpoint } from '../../host/members/endpoint.ts';
 import type { ObjectCache } from './list-watch.ts';
 import { choosePort, portNumberIn, describePortProblem, type SlicePort } from './ports.ts';
+import { fieldsOf, type JsonFields } from './responses.ts';
 
 /** The options that select a Service's servers. */
 export interface ServiceSelector {

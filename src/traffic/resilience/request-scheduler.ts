@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { OverloadedError } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { systemClock } from '../../base/core/system.ts';
-import { holdRequest } from '../../base/waiting/index.ts';
-import { queuedSignalOf, type Policy, type Task, type WaitOptions } from './policy.ts';
-import { WaitingQueue } from './waiting-queue.ts';
+import { queuedSignalOf, type Policy, type Task, type WaitOptions } from '../../core/calls/policy.ts';
+import { WaitingQueue } from '../../core/calls/waiting-queue.ts';
+import type { Clock } from '../../core/clock.ts';
+import { OverloadedError } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { systemClock } from '../../core/system.ts';
+import { holdRequest } from '../../core/waiting/index.ts';
 
 /** Options of {@link RequestScheduler}. */
 export interface RequestSchedulerOptions {

@@ -1,12 +1,12 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { ignoreRejection } from '../../base/core/callback-results.ts';
-import { systemRandom, systemClock } from '../../base/core/system.ts';
-import { onAbort } from '../../base/waiting/index.ts';
-import { TimeWindow } from './breaker/outcome-window.ts';
-import { classifyResult, returnedFailureOf } from './http-answers.ts';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from './policy.ts';
-import { isOutOfTime, verdictOf, type Verdict } from './verdict.ts';
+import { ignoreRejection } from '../../core/callback-results.ts';
+import { classifyResult, returnedFailureOf } from '../../core/calls/http-answers.ts';
+import { TimeWindow } from '../../core/calls/outcome-window.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../../core/calls/policy.ts';
+import { isOutOfTime, verdictOf, type Verdict } from '../../core/calls/verdict.ts';
+import type { Clock } from '../../core/clock.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { systemRandom, systemClock } from '../../core/system.ts';
+import { onAbort } from '../../core/waiting/index.ts';
 
 /** Options of {@link AdaptiveThrottle}. */
 export interface AdaptiveThrottleOptions {

@@ -1,6 +1,3 @@
-import { isInstance, sharedSymbol } from '../../base/core/copies.ts';
-import { QuorateError } from '../../base/core/errors.ts';
-import type { TimeLimit } from './calls/time-limit.ts';
 import {
   CheckedOptions,
   queuedSignalOf,
@@ -9,7 +6,10 @@ import {
   type Policy,
   type PolicyKind,
   type Task,
-} from './policy.ts';
+} from '../../core/calls/policy.ts';
+import { isInstance, sharedSymbol } from '../../core/copies.ts';
+import { QuorateError } from '../../core/errors.ts';
+import type { TimeLimit } from './calls/time-limit.ts';
 
 /**
  * The policies are in an order in which one policy keeps another from working. Code `policy-order`. The message gives

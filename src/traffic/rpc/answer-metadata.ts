@@ -1,4 +1,4 @@
-import { isInstance } from '../../base/core/copies.ts';
+import { isInstance } from '../../core/copies.ts';
 import { ServedCall, type CallContext } from './call-context.ts';
 import { checkEntry, type AnswerMetadata } from './metadata.ts';
 

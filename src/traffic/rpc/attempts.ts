@@ -2,22 +2,22 @@
  * The client side of one RPC call: picks a server, and retries or hedges the call. An error's `outcome` is `failed` if
  * the call certainly had no effect, and otherwise `unknown`.
  */
-import { isOwnTimeout, withCallerStack } from '../../base/core/caller-stack.ts';
-import type { Clock } from '../../base/core/clock.ts';
-import { meaningOf } from '../../base/core/error-meaning.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { retryAfterOf } from '../../base/core/reason.ts';
-import type { Warner } from '../../base/core/report.ts';
-import type { Waiter } from '../../io/requests/request.ts';
-import { NoNodeError, type Balancer, type Lease } from '../balancer/balancer.ts';
-import { AttemptTracker, type RetryPlan, type Send } from '../balancer/layers/attempts.ts';
-import { Hedge } from '../balancer/layers/hedge.ts';
-import { QueueTime } from '../balancer/layers/queue-time.ts';
+import { NoNodeError, type Balancer, type Lease } from '../../balancer/balancer.ts';
+import { AttemptTracker, type RetryPlan, type Send } from '../../balancer/layers/attempts.ts';
+import { Hedge } from '../../balancer/layers/hedge.ts';
+import { QueueTime } from '../../balancer/layers/queue-time.ts';
+import { isOwnTimeout, withCallerStack } from '../../core/caller-stack.ts';
+import type { RetryBudget } from '../../core/calls/retry-budget.ts';
+import { isCallersMistake } from '../../core/calls/verdict.ts';
+import type { Clock } from '../../core/clock.ts';
+import { meaningOf } from '../../core/error-meaning.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
+import { retryAfterOf } from '../../core/reason.ts';
+import type { Warner } from '../../core/report.ts';
+import type { Waiter } from '../../host/requests/request.ts';
 import { isApplicationError, mayRepeatCall } from '../http/failed-calls.ts';
-import type { RetryBudget } from '../resilience/retry-budget.ts';
-import { isCallersMistake } from '../resilience/verdict.ts';
 import { markCallError } from './errors.ts';
 import type { OutgoingCall } from './outgoing-call.ts';
 

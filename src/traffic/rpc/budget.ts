@@ -5,8 +5,8 @@
  * A call can wait at three points: before it reads or encodes a large message (`reserve`), before its handler starts
  * (`reserve` with 0 bytes), and after its handler has returned a large response (`untilMayExceed`).
  */
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { onDeadline } from '../../base/waiting/index.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { onDeadline } from '../../core/waiting/index.ts';
 
 /** The memory that a server may use for large messages, in each direction. */
 export const BUDGET_BYTES = 256 << 20;

@@ -1,13 +1,13 @@
 /** The context that an RPC handler receives with each call: its caller, metadata, deadline and abort signal. */
-import { callListeners } from '../../base/core/call-listener.ts';
-import type { Cancel } from '../../base/core/clock.ts';
-import type { Codec } from '../../base/core/codec.ts';
-import { sharedSymbol } from '../../base/core/copies.ts';
-import { isQuorateError, TimeoutError, type QuorateError } from '../../base/core/errors.ts';
-import { isNativePromise } from '../../base/core/realms.ts';
-import type { Report, Warner } from '../../base/core/report.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
-import { after, onAbort } from '../../base/waiting/index.ts';
+import { callListeners } from '../../core/call-listener.ts';
+import { isPromise } from '../../core/callback-results.ts';
+import type { Cancel } from '../../core/clock.ts';
+import type { Codec } from '../../core/codec.ts';
+import { sharedSymbol } from '../../core/copies.ts';
+import { isQuorateError, TimeoutError, type QuorateError } from '../../core/errors.ts';
+import { isNativePromise } from '../../core/realms.ts';
+import type { Report, Warner } from '../../core/report.ts';
+import { after, onAbort } from '../../core/waiting/index.ts';
 import type { CallMemory } from './call-memory.ts';
 import { encodeMessage, type MethodCodecs } from './codecs.ts';
 import type { StreamKind } from './contract.ts';

@@ -1,7 +1,7 @@
-import type { Cancel } from '../../base/core/clock.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { checkNumber } from '../../base/core/options.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import type { Cancel } from '../../core/clock.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkNumber } from '../../core/options.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import type { CallMemory } from './call-memory.ts';
 
 /** The default of a server's `maxCalls`, on every protocol. */

@@ -1,8 +1,8 @@
 /** Keeps the open calls of an RPC server, with the inputs that their handlers hold, within a part of the heap. */
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { isPlain } from '../../base/core/is-plain.ts';
-import { measureHeap } from '../../base/core/system.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { isPlain } from '../../core/is-plain.ts';
+import { measureHeap } from '../../core/system.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import { SMALL_BYTES } from './budget.ts';
 import type { StreamKind } from './contract.ts';
 import { BYTE_ARRAY_BYTES, ELEMENTS_BYTES, NEW_SHAPE_BYTES, OBJECT_BYTES } from './heap-quota.ts';

@@ -1,9 +1,9 @@
-import { checkLiveList, checkNumber } from '../../base/core/options.ts';
-import { Reporter } from '../../base/core/report.ts';
-import { systemRandom, systemClock } from '../../base/core/system.ts';
-import { createDefaultBudget } from '../balancer/layers/attempts.ts';
-import { ByPriority } from '../balancer/layers/by-priority.ts';
-import { PowerOfTwoChoices } from '../balancer/power-of-two-choices.ts';
+import { createDefaultBudget } from '../../balancer/layers/attempts.ts';
+import { ByPriority } from '../../balancer/layers/by-priority.ts';
+import { PowerOfTwoChoices } from '../../balancer/power-of-two-choices.ts';
+import { checkLiveList, checkNumber } from '../../core/options.ts';
+import { Reporter } from '../../core/report.ts';
+import { systemRandom, systemClock } from '../../core/system.ts';
 import type { AttemptsOptions } from './attempts.ts';
 import type { RpcClientOptions } from './client.ts';
 import { checkCodecs, type CallCodec } from './codecs.ts';

@@ -1,10 +1,10 @@
-import { messagePackCodec } from '../../base/codec/messagepack.ts';
-import { isBytes } from '../../base/core/bytes.ts';
-import type { Codec } from '../../base/core/codec.ts';
-import { InvalidOptionError, isQuorateError, MalformedError } from '../../base/core/errors.ts';
-import { checkLiveList } from '../../base/core/options.ts';
-import { reasonOf } from '../../base/core/reason.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import { isBytes } from '../../core/bytes.ts';
+import type { Codec } from '../../core/codec.ts';
+import { messagePackCodec } from '../../core/codec/messagepack.ts';
+import { InvalidOptionError, isQuorateError, MalformedError } from '../../core/errors.ts';
+import { checkLiveList } from '../../core/options.ts';
+import { reasonOf } from '../../core/reason.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import { notEncodable } from './errors.ts';
 import { json } from './json.ts';
 import type { ServiceMethod } from './protobuf/reflected.ts';

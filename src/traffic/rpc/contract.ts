@@ -2,10 +2,11 @@
  * Service contracts: `defineService` and `method` describe an RPC service with schemas, against which inputs and
  * outputs are validated.
  */
-import type { UnlessBuffer } from '../../base/codec/plain-type.ts';
-import type { Codec } from '../../base/core/codec.ts';
-import { InvalidOptionError, type Outcome } from '../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkBoolean } from '../../base/core/options.ts';
+import { isPromise } from '../../core/callback-results.ts';
+import type { Codec } from '../../core/codec.ts';
+import type { UnlessBuffer } from '../../core/codec/plain-type.ts';
+import { InvalidOptionError, type Outcome } from '../../core/errors.ts';
+import { checkNumber, checkOptionKeys, checkBoolean } from '../../core/options.ts';
 import {
   describeIssues,
   type SchemaInput,
@@ -13,9 +14,8 @@ import {
   type SchemaOutput,
   type SchemaResult,
   type StandardSchema,
-} from '../../base/core/standard-schema.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
-import { RequestError } from '../../io/requests/request.ts';
+} from '../../core/standard-schema.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import type { CallCodec } from './codecs.ts';
 import { markIncomingError } from './errors.ts';
 

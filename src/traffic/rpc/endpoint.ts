@@ -2,21 +2,21 @@
  * Connects RPC to a transport: routes incoming calls to the RPC server, and carries the outgoing calls of clients on
  * the same channel.
  */
-import type { Clock } from '../../base/core/clock.ts';
-import { MalformedError, QuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { Transport } from '../../base/core/transport.ts';
-import { Lifetime } from '../../base/waiting/index.ts';
-import { transportStateOf } from '../../io/driver/transport-state.ts';
-import { ChannelRequests, RequestError } from '../../io/requests/request.ts';
-import { replyDroppedEnvelope, type RequestContext } from '../../io/requests/serve.ts';
+import type { Clock } from '../../core/clock.ts';
+import { MalformedError, QuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { Transport } from '../../core/transport.ts';
+import { Lifetime } from '../../core/waiting/index.ts';
+import { transportStateOf } from '../../host/driver/transport-state.ts';
+import { ChannelRequests, RequestError } from '../../host/requests/request.ts';
+import { replyDroppedEnvelope, type RequestContext } from '../../host/requests/serve.ts';
 import type { Deliver, ServedCall } from './call-context.ts';
 import type { CallLimit } from './call-limit.ts';
 import { notEncodable } from './errors.ts';
 import type { RpcServer } from './server.ts';
 import { Streams } from './streams/streams.ts';
-import { WaitingReplies, type UnsentReason } from './waiting-replies.ts';
 import { guardCalls } from './transport-guard.ts';
+import { WaitingReplies, type UnsentReason } from './waiting-replies.ts';
 
 /** The name of the transport channel that carries all RPC calls. */
 const CHANNEL = 'rpc';
@@ -29,7 +29,7 @@ interface Client {
   serverLeaves(server: NodeId): void;
 }
 
-declare module '../../io/driver/transport-state.ts' {
+declare module '../../host/driver/transport-state.ts' {
   interface TransportState {
     rpcEndpoint?: Endpoint | undefined;
   }

@@ -1,5 +1,5 @@
-import { ByteCollector } from '../../base/core/body.ts';
-import { MalformedError, QuorateError } from '../../base/core/errors.ts';
+import { ByteCollector } from '../../core/body.ts';
+import { MalformedError, QuorateError } from '../../core/errors.ts';
 
 /** A message in a gRPC or Connect stream. On the wire it is one flags byte, a four-byte length, and the payload. */
 export interface Envelope {

@@ -2,10 +2,10 @@
  * Converts the errors of RPC handlers into the errors that callers receive. An error's `outcome` is `failed` if the
  * call certainly had no effect, and otherwise `unknown`.
  */
-import { sharedSymbol } from '../../base/core/copies.ts';
-import { meaningOf } from '../../base/core/error-meaning.ts';
-import { ERRORS } from '../../base/core/error-table.ts';
-import { isErrorClass, isQuorateError, type Outcome, type QuorateError } from '../../base/core/errors.ts';
+import { sharedSymbol } from '../../core/copies.ts';
+import { meaningOf } from '../../core/error-meaning.ts';
+import { ERRORS } from '../../core/error-table.ts';
+import { isErrorClass, isQuorateError, type Outcome, type QuorateError } from '../../core/errors.ts';
 import {
   afterUserCode,
   isCallResult,
@@ -16,9 +16,9 @@ import {
   markRefusal,
   refusalField,
   withUnknownOutcome,
-} from '../../base/core/outcome.ts';
-import { reasonOf, retryAfterOf } from '../../base/core/reason.ts';
-import { RequestError } from '../../io/requests/request.ts';
+} from '../../core/outcome.ts';
+import { reasonOf, retryAfterOf } from '../../core/reason.ts';
+import { RequestError } from '../../host/requests/request.ts';
 
 /** Marks the errors of outgoing calls. Both marks are properties, so that `withUnknownOutcome` copies them. */
 const OUTGOING = /* @__PURE__ */ sharedSymbol('outgoingCallError');

@@ -1,6 +1,6 @@
 /** Converts between RPC metadata and HTTP headers, for gRPC, Connect and plain HTTP. */
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import type { Warner } from '../../base/core/report.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import type { Warner } from '../../core/report.ts';
 import { notEncodable } from './errors.ts';
 import { formatMetadata, warnOfDropped, withLowerCaseNames, type Metadata } from './metadata.ts';
 

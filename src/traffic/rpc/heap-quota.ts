@@ -1,7 +1,7 @@
 /** Keeps a decoded message within the free heap. Its values can need sixty times the memory of its bytes. */
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { QuorateError } from '../../base/core/errors.ts';
-import { measureHeap } from '../../base/core/system.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { QuorateError } from '../../core/errors.ts';
+import { measureHeap } from '../../core/system.ts';
 
 const MIB = 1024 ** 2;
 

@@ -1,9 +1,9 @@
-import { crc32 } from '../../base/core/crc32.ts';
-import { TimeoutError, type QuorateError } from '../../base/core/errors.ts';
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import type { Report } from '../../base/core/report.ts';
-import { Interruptible } from '../../base/waiting/index.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import { crc32 } from '../../core/crc32.ts';
+import { TimeoutError, type QuorateError } from '../../core/errors.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
+import type { Report } from '../../core/report.ts';
+import { Interruptible } from '../../core/waiting/index.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import { SMALL_BYTES } from './budget.ts';
 import type { ArrivedCall, Deliver, ServedStreams } from './call-context.ts';
 import { encodeMessage, type MethodCodecs } from './codecs.ts';

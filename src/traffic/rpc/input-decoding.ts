@@ -1,6 +1,6 @@
 /** Decodes the inputs of a server, and refuses those whose values would not fit into the heap. */
-import { isBytes } from '../../base/core/bytes.ts';
-import type { Codec } from '../../base/core/codec.ts';
+import { isBytes } from '../../core/bytes.ts';
+import type { Codec } from '../../core/codec.ts';
 import { SMALL_BYTES } from './budget.ts';
 import { decodeValue, messagePack } from './codecs.ts';
 import { availableHeapBytes, ELEMENTS_BYTES, HeapQuota, NEW_SHAPE_BYTES, OBJECT_BYTES } from './heap-quota.ts';

@@ -1,9 +1,9 @@
-import { NotEncodableError, pathTo } from '../../base/codec/encode-error.ts';
-import { isBytes } from '../../base/core/bytes.ts';
-import type { Codec } from '../../base/core/codec.ts';
-import { MalformedError } from '../../base/core/errors.ts';
-import { findJsonChange, typeOf } from '../../base/core/json-loss.ts';
-import { decoder, encoder } from '../../base/core/utf8.ts';
+import { isBytes } from '../../core/bytes.ts';
+import type { Codec } from '../../core/codec.ts';
+import { NotEncodableError, pathTo } from '../../core/codec/encode-error.ts';
+import { MalformedError } from '../../core/errors.ts';
+import { findJsonChange, typeOf } from '../../core/json-loss.ts';
+import { decoder, encoder } from '../../core/utf8.ts';
 
 /**
  * The JSON codec for calls. It refuses the values that JSON lacks, such as bytes, maps, bigints and `NaN`. Objects go

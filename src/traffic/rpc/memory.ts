@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/core/clock.ts';
-import type { QuorateError } from '../../base/core/errors.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { QuorateError } from '../../core/errors.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import { Budget, type BudgetHolder } from './budget.ts';
 
 /**

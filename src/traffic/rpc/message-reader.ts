@@ -1,6 +1,6 @@
-import { isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.ts';
-import { isErrorOf } from '../../base/core/realms.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import { isQuorateError, MalformedError, type QuorateError } from '../../core/errors.ts';
+import { isErrorOf } from '../../core/realms.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import { SMALL_BYTES } from './budget.ts';
 import { COMPRESSED, tooLarge, type Envelope, type Framing } from './envelopes.ts';
 import type { InputQuota } from './memory.ts';

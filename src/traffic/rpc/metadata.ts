@@ -1,6 +1,6 @@
-import { InvalidOptionError, QuorateError } from '../../base/core/errors.ts';
-import { reasonOf } from '../../base/core/reason.ts';
-import type { Warner } from '../../base/core/report.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { reasonOf } from '../../core/reason.ts';
+import type { Warner } from '../../core/report.ts';
 import { parseTraceparent, validTracestate } from './trace-context.ts';
 
 /**

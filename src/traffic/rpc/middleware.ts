@@ -1,8 +1,8 @@
-import { callListeners } from '../../base/core/call-listener.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import { isNativePromise } from '../../base/core/realms.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
-import { Reporter } from '../../base/core/report.ts';
+import { callListeners } from '../../core/call-listener.ts';
+import { isPromise } from '../../core/callback-results.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import { isNativePromise } from '../../core/realms.ts';
+import { Reporter } from '../../core/report.ts';
 import type { Metadata } from './metadata.ts';
 
 /** The part of a call that both client and server middleware can see. */

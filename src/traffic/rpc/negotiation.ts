@@ -1,7 +1,7 @@
 /** Codec negotiation between an RPC client and its servers. */
-import { evictOldest } from '../../base/collections/evict.ts';
-import type { Clock } from '../../base/core/clock.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
+import type { Clock } from '../../core/clock.ts';
+import { evictOldest } from '../../core/collections/evict.ts';
+import { isQuorateError } from '../../core/errors.ts';
 import type { CallCodec, MethodCodecs } from './codecs.ts';
 import type { Call } from './middleware.ts';
 import { CallHead } from './wire.ts';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { Deadlines } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { Deadlines } from '../../core/waiting/index.ts';
 
 /** A set of open calls. Calls `expire` on each call that is still in the set at its deadline. */
 export class OpenCalls<Call extends { readonly deadline: number; expire(): void }> extends Set<Call> {

@@ -1,7 +1,7 @@
-import type { Codec } from '../../base/core/codec.ts';
-import { InvalidOptionError, TimeoutError } from '../../base/core/errors.ts';
-import type { Warner } from '../../base/core/report.ts';
-import { checkSignal } from '../../base/waiting/index.ts';
+import type { Codec } from '../../core/codec.ts';
+import { InvalidOptionError, TimeoutError } from '../../core/errors.ts';
+import type { Warner } from '../../core/report.ts';
+import { checkSignal } from '../../core/waiting/index.ts';
 import { encodeMessage, type MethodCodecs } from './codecs.ts';
 import { isBareType, type Method, type StreamKind } from './contract.ts';
 import { isPlainJson, checkUnconverted } from './json.ts';

@@ -4,12 +4,12 @@
  * announce support for it. Other clients, such as those that use Protobuf, get the result only if they do not parse
  * outputs, or if parsing it again is harmless.
  */
-import { mapInstances, packTypes } from '../../base/codec/value-types.ts';
-import { isBytes } from '../../base/core/bytes.ts';
-import type { Codec } from '../../base/core/codec.ts';
-import { isDate } from '../../base/core/date.ts';
-import { isPlain } from '../../base/core/is-plain.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import { isBytes } from '../../core/bytes.ts';
+import type { Codec } from '../../core/codec.ts';
+import { mapInstances, packTypes } from '../../core/codec/value-types.ts';
+import { isDate } from '../../core/date.ts';
+import { isPlain } from '../../core/is-plain.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import type { ServedCall } from './call-context.ts';
 import { decodeValue, encodeValue, messagePack } from './codecs.ts';
 import { andThen, isUnchecked, messageOf, isNoOutput, summarizeIssues, validate, type AnySchema } from './contract.ts';

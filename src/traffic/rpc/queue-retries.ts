@@ -1,8 +1,8 @@
 /** Paces the retries of RPC calls that could not be sent because the transport's local send queue was full. */
-import type { Clock } from '../../base/core/clock.ts';
-import { isErrorClass, isQuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { KeyedMutex, sleep, waitAtMost } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isErrorClass, isQuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { KeyedMutex, sleep, waitAtMost } from '../../core/waiting/index.ts';
 import type { Attempt } from './attempts.ts';
 
 /** The pause after a retry finds the send queue still full, which gives the queue time to drain. */

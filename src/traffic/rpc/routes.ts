@@ -2,12 +2,12 @@
  * Builds an RPC server's routing table: for each method, its codecs, and its handler wrapped in validation and
  * middleware.
  */
-import { isInstance } from '../../base/core/copies.ts';
-import { InvalidOptionError, isQuorateError, QuorateError, type Outcome } from '../../base/core/errors.ts';
-import { withUnknownOutcome } from '../../base/core/outcome.ts';
-import { onAbort } from '../../base/waiting/index.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import { isPromise } from '../../core/callback-results.ts';
+import { isInstance } from '../../core/copies.ts';
+import { InvalidOptionError, isQuorateError, QuorateError, type Outcome } from '../../core/errors.ts';
+import { withUnknownOutcome } from '../../core/outcome.ts';
+import { onAbort } from '../../core/waiting/index.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import { ServedCall, type CallContext } from './call-context.ts';
 import { COMMON_CODECS, JSON_TYPE, PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from './codecs.ts';
 import {

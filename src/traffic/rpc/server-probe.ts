@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/core/clock.ts';
-import { isQuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { sleep } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import { isQuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { sleep } from '../../core/waiting/index.ts';
 import type { Endpoint } from './endpoint.ts';
 
 /** How long a probe waits for its answer. */

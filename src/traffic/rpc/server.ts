@@ -1,17 +1,17 @@
-import { callListeners } from '../../base/core/call-listener.ts';
-import type { Clock } from '../../base/core/clock.ts';
-import { sharedSymbol } from '../../base/core/copies.ts';
-import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../base/core/options.ts';
-import { resolveOnError, type LogOptions, type Report, Reporter, type Warner } from '../../base/core/report.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
-import { systemClock } from '../../base/core/system.ts';
-import type { Transport } from '../../base/core/transport.ts';
-import type { WarningCode } from '../../base/core/warning-codes.ts';
-import { waitAtMost, Lifetime } from '../../base/waiting/index.ts';
-import { RequestError } from '../../io/requests/request.ts';
-import type { RequestContext } from '../../io/requests/serve.ts';
+import { callListeners } from '../../core/call-listener.ts';
+import { isPromise } from '../../core/callback-results.ts';
+import type { Clock } from '../../core/clock.ts';
+import { sharedSymbol } from '../../core/copies.ts';
+import { ClosedError, isQuorateError, MalformedError, type QuorateError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../core/options.ts';
+import { resolveOnError, type LogOptions, type Report, Reporter, type Warner } from '../../core/report.ts';
+import { systemClock } from '../../core/system.ts';
+import type { Transport } from '../../core/transport.ts';
+import { waitAtMost, Lifetime } from '../../core/waiting/index.ts';
+import type { WarningCode } from '../../core/warning-codes.ts';
+import { RequestError } from '../../host/requests/request.ts';
+import type { RequestContext } from '../../host/requests/serve.ts';
 import {
   ServedCall,
   type ArrivedCall,

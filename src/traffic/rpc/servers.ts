@@ -1,24 +1,24 @@
 /** The server list of an RPC client, whether static or from service discovery. */
-import type { ReadyOptions } from '../../io/requests/ready-options.ts';
-import type { Cancel, Clock } from '../../base/core/clock.ts';
-import { InvalidOptionError } from '../../base/core/errors.ts';
-import { listMembers, type ListedMember } from '../../base/core/members.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { ReportOptions } from '../../base/core/report.ts';
-import type { Endpoint } from '../members/endpoint.ts';
-import { NoNodeError } from '../balancer/balancer.ts';
-import { applyingTo, checkPriorities } from '../balancer/endpoints/follow-endpoints.ts';
-import { ByPriority } from '../balancer/layers/by-priority.ts';
-import { rankingLayerOf } from '../balancer/layers/layer.ts';
-import { DOWN, setReasons } from '../balancer/reasons.ts';
-import { noServersReason, skipsInvalid, type ApplyList } from '../members/follow-source.ts';
-import { isMemberSource, type Members, type MemberSource } from '../members/member-source.ts';
-import { SourceFollower } from '../members/source-follower.ts';
+import { NoNodeError } from '../../balancer/balancer.ts';
+import { applyingTo, checkPriorities } from '../../balancer/endpoints/follow-endpoints.ts';
+import { ByPriority } from '../../balancer/layers/by-priority.ts';
+import { rankingLayerOf } from '../../balancer/layers/layer.ts';
+import { DOWN, setReasons } from '../../balancer/reasons.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { InvalidOptionError } from '../../core/errors.ts';
+import { listMembers, type ListedMember } from '../../core/members.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { ReportOptions } from '../../core/report.ts';
+import type { Endpoint } from '../../host/members/endpoint.ts';
+import { noServersReason, skipsInvalid, type ApplyList } from '../../host/members/follow-source.ts';
+import { isMemberSource, type Members, type MemberSource } from '../../host/members/member-source.ts';
+import { SourceFollower } from '../../host/members/source-follower.ts';
+import type { ReadyOptions } from '../../host/requests/ready-options.ts';
 import type { AnyBalancer } from './attempts.ts';
 import type { RpcClientStatus } from './client.ts';
 import { markCallError } from './errors.ts';
-import type { ClientSettings } from './service-client.ts';
 import type { ServerProbe } from './server-probe.ts';
+import type { ClientSettings } from './service-client.ts';
 
 /**
  * The servers of a client: a list of node ids, a record of addresses by id, or a source of changing lists, such as

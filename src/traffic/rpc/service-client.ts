@@ -2,12 +2,12 @@
  * Builds the object that `client.service(...)` returns: one function per method, which runs the middleware, sends the
  * call and validates the output.
  */
-import { unpackTypes } from '../../base/codec/value-types.ts';
-import { ClosedError, InvalidOptionError } from '../../base/core/errors.ts';
-import { checkOptionKeys } from '../../base/core/options.ts';
-import { processWarner, type Warner } from '../../base/core/report.ts';
-import { isPromise } from '../../base/core/callback-results.ts';
-import { checkSignal, withAnySignal } from '../../base/waiting/index.ts';
+import { isPromise } from '../../core/callback-results.ts';
+import { unpackTypes } from '../../core/codec/value-types.ts';
+import { ClosedError, InvalidOptionError } from '../../core/errors.ts';
+import { checkOptionKeys } from '../../core/options.ts';
+import { processWarner, type Warner } from '../../core/report.ts';
+import { checkSignal, withAnySignal } from '../../core/waiting/index.ts';
 import { JSON_TYPE, preferredCodecs, type CallCodec } from './codecs.ts';
 import {
   checkedItems,

@@ -1,12 +1,12 @@
 /** Converts between this library's errors and the statuses of gRPC and Connect. */
-import { isBytes } from '../../base/core/bytes.ts';
-import { meaningOf } from '../../base/core/error-meaning.ts';
-import type { QuorateError } from '../../base/core/errors.ts';
-import { parseWaitMs, retryAfterOf } from '../../base/core/reason.ts';
-import { tryOrUndefined } from '../../base/core/callback-results.ts';
-import { isDefiniteRefusal, markRefusal, refusalField } from '../../base/core/outcome.ts';
-import { decoder } from '../../base/core/utf8.ts';
-import { RequestError } from '../../io/requests/request.ts';
+import { isBytes } from '../../core/bytes.ts';
+import { tryOrUndefined } from '../../core/callback-results.ts';
+import { meaningOf } from '../../core/error-meaning.ts';
+import type { QuorateError } from '../../core/errors.ts';
+import { isDefiniteRefusal, markRefusal, refusalField } from '../../core/outcome.ts';
+import { parseWaitMs, retryAfterOf } from '../../core/reason.ts';
+import { decoder } from '../../core/utf8.ts';
+import { RequestError } from '../../host/requests/request.ts';
 import { json } from './json.ts';
 import { messageCodec } from './protobuf/messages.ts';
 

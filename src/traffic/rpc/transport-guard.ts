@@ -1,8 +1,8 @@
 /** Keeps a transport from decoding an RPC message whose values would not fit into the heap. */
-import type { Codec } from '../../base/core/codec.ts';
-import type { QuorateError } from '../../base/core/errors.ts';
-import type { Channel } from '../../base/core/transport.ts';
-import type { LocalChannel } from '../../io/transport/port.ts';
+import type { Codec } from '../../core/codec.ts';
+import type { QuorateError } from '../../core/errors.ts';
+import type { Channel } from '../../core/transport.ts';
+import type { LocalChannel } from '../../transport/port.ts';
 import { SMALL_BYTES } from './budget.ts';
 import { HeapQuota } from './heap-quota.ts';
 import { scanMessagePack } from './messagepack-memory.ts';

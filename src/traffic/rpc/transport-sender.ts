@@ -1,19 +1,19 @@
 /** Connects an RPC client to a transport: sends each attempt of a call, and registers the addresses of the servers. */
-import type { Clock } from '../../base/core/clock.ts';
-import type { ListedMember } from '../../base/core/members.ts';
-import { checkNodeId, type NodeId } from '../../base/core/node-id.ts';
-import type { Transport } from '../../base/core/transport.ts';
-import { dialRecord, looksLikeAddress, MemberAddresses } from '../../io/driver/member-addresses.ts';
-import type { Waiter } from '../../io/requests/request.ts';
-import { tracesRequests } from '../../io/requests/traced.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { ListedMember } from '../../core/members.ts';
+import { checkNodeId, type NodeId } from '../../core/node-id.ts';
+import type { Transport } from '../../core/transport.ts';
+import { dialRecord, looksLikeAddress, MemberAddresses } from '../../host/driver/member-addresses.ts';
+import type { Waiter } from '../../host/requests/request.ts';
+import { tracesRequests } from '../../host/requests/traced.ts';
 import { MIN_TIMEOUT_MS, toWireTimeout, type Attempt, type AttemptsOptions, type AttemptSender } from './attempts.ts';
 import { decodeOutput, encodeValue, type CallCodec } from './codecs.ts';
 import { streamsInput, streamsOutput } from './contract.ts';
 import type { Endpoint } from './endpoint.ts';
 import { Negotiation } from './negotiation.ts';
+import { checkJsonInput } from './outgoing-call.ts';
 import { isQueueFull, QueueRetries } from './queue-retries.ts';
 import type { ServerAddresses } from './servers.ts';
-import { checkJsonInput } from './outgoing-call.ts';
 import type { CallBody } from './wire.ts';
 
 /** Sends attempts as requests on a transport. */

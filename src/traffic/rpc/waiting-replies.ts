@@ -1,8 +1,8 @@
 /** Holds RPC responses while a transport's send queue is full, and sends them in order once there is space. */
-import type { Clock } from '../../base/core/clock.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { DropReason } from '../../base/core/transport.ts';
-import { sleepInBackground } from '../../base/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { DropReason } from '../../core/transport.ts';
+import { sleepInBackground } from '../../core/waiting/index.ts';
 import { Budget } from './budget.ts';
 import { messagePack } from './codecs.ts';
 

@@ -1,6 +1,6 @@
-import { MalformedError } from '../../base/core/errors.ts';
-import type { NodeId } from '../../base/core/node-id.ts';
-import type { RequestContext } from '../../io/requests/serve.ts';
+import { MalformedError } from '../../core/errors.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import type { RequestContext } from '../../host/requests/serve.ts';
 import { formatMetadata, type Metadata } from './metadata.ts';
 
 /**

@@ -10,7 +10,7 @@ import { TlsReloader } from '../../../src/replication/state/node/tls-files.ts';
 import { volumeFile } from '../../../src/replication/state/node/volume-file.ts';
 import { Versions } from '../../../src/tools/supervisor/agent/versions.ts';
 import { checkToken, ServiceAccountFiles } from '../../../src/traffic/kubernetes/node/credentials.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { describeFollower, describeReader } from './rules.ts';
 
 type Damage = (path: string) => void;

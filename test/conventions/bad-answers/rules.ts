@@ -1,7 +1,7 @@
 // A part that reads from an outside source must tell "there is nothing" from an answer that was refused, failed or is
 // malformed. Each row gives a part its bad answers, both as the first answer and after a good one.
 import { describe, expect, it } from 'vitest';
-import { reasonOf } from '../../../src/base/core/reason.ts';
+import { reasonOf } from '../../../src/core/reason.ts';
 
 /** A good answer. The source holds a list of this length, or a value with this number. */
 export type Good = 2 | 3;

@@ -14,8 +14,8 @@ import * as s from '../../../src/entries/state.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { CommitNode, CommitOperator } from '../../../src/entries/transaction/commit.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
-import { noopStateMachine as stateMachine } from '../../replication/log/house-scenes.ts';
-import { gpidOf } from '../../traffic/detector/heartbeats/any-message.ts';
+import { gpidOf } from '../../detector/heartbeats/any-message.ts';
+import { noopStateMachine as stateMachine } from '../../host/log/house-scenes.ts';
 import type { ClosingRows, Opened, Scene } from './scene.ts';
 
 const data = Uint8Array.of(1);

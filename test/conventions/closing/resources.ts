@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { openApp } from '../../../src/entries/app.ts';
+import { openStoreReplica } from '../../../src/entries/coordination/embedded.ts';
 import { openEtcdServer } from '../../../src/entries/coordination/etcd-server.ts';
 import { openStore } from '../../../src/entries/coordination/node.ts';
 import { GracefulServer } from '../../../src/entries/http/node.ts';
@@ -19,8 +20,7 @@ import { openGossipTransport } from '../../../src/entries/transport/gossip.ts';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
 import { openUdpTransport } from '../../../src/entries/transport/udp.ts';
 import { openWebSocketTransport } from '../../../src/entries/transport/websocket/node.ts';
-import { openStoreReplica } from '../../../src/entries/coordination/embedded.ts';
-import { memoryNodeOptions } from '../../replication/log/house-scenes.ts';
+import { memoryNodeOptions } from '../../host/log/house-scenes.ts';
 import type { RowFixture } from '../table.ts';
 import type { Closable } from './scene.ts';
 

@@ -1,7 +1,7 @@
 import { onTestFinished } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.ts';
-import { reasonOf } from '../../../src/base/core/reason.ts';
-import { DRAIN_MS, CLOSE_MS } from '../../../src/base/waiting/work.ts';
+import { seededRandom } from '../../../src/core/random.ts';
+import { reasonOf } from '../../../src/core/reason.ts';
+import { DRAIN_MS, CLOSE_MS } from '../../../src/core/waiting/work.ts';
 import { isQuorateError } from '../../../src/entries/core.ts';
 import { nextTurn } from '../../support/next-turn.ts';
 import { Scene, type Closable, type ClosingRows, type Opened } from './scene.ts';

@@ -1,5 +1,7 @@
 import { DatabaseSync } from 'node:sqlite';
-import { unlessAborted } from '../../../src/base/waiting/index.ts';
+import { unlessAborted } from '../../../src/core/waiting/index.ts';
+import { EngineCalls } from '../../../src/engines/client/engine-calls.ts';
+import { sqliteQuery } from '../../../src/engines/sql/sqlite-query.ts';
 import { createStore, type CoordinationStore } from '../../../src/entries/coordination.ts';
 import { ClosedError, pause, type Cancel, type Journal, type Transport } from '../../../src/entries/core.ts';
 import { Jobs } from '../../../src/entries/jobs.ts';
@@ -9,8 +11,6 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { Streams } from '../../../src/entries/stream.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { EngineCalls } from '../../../src/io/client/engine-calls.ts';
-import { sqliteQuery } from '../../../src/io/sql/sqlite-query.ts';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
 import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
 import { clientOf } from '../../services/coordination/owners.ts';

@@ -16,7 +16,7 @@ import {
 } from 'quorate/detector/heartbeats';
 import { parseGpid } from 'quorate/id';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { detectors } from '../../traffic/detector/all-detectors.ts';
+import { detectors } from '../../detector/all-detectors.ts';
 import { untyped, type Mistake, type Mistakes } from '../mistake.ts';
 
 const WALL_CLOCK = 1_800_000_000_000;

@@ -10,27 +10,26 @@ const stream = { 'a stream that is made again is another one': `${SUITES}/stream
 const transport = { 'lets a node come back under its id': `${SUITES}/transport-lifetime.ts` };
 
 const log = {
-  'catches up after each of two rejoins (members: %s, snapshots: %s)': 'replication/log/rejoin.system.test.ts',
+  'catches up after each of two rejoins (members: %s, snapshots: %s)': 'host/log/rejoin.system.test.ts',
 };
 
 export default {
   tests: {
     'balancer/layers': {
-      'treats a new or re-added node as healthy': 'traffic/balancer/layers/layer.test.ts',
-      'enforces the limit on a busy node that is removed and re-added':
-        'traffic/balancer/layers/connection-limits.test.ts',
+      'treats a new or re-added node as healthy': 'balancer/layers/layer.test.ts',
+      'enforces the limit on a busy node that is removed and re-added': 'balancer/layers/connection-limits.test.ts',
       'restarts the ramp for a re-added node, but not on a redundant `setAvailable`':
-        'traffic/balancer/layers/slow-start.test.ts',
+        'balancer/layers/slow-start.test.ts',
     },
     'hashing/sharding': {
-      'never reuses a shard id, in any sequence of splits and merges': 'base/hashing/sharding/shard-map.test.ts',
+      'never reuses a shard id, in any sequence of splits and merges': 'hashing/sharding/shard-map.test.ts',
     },
     'detector/heartbeats': {
-      'emits `restarted` when a peer comes back with a new gpid': 'traffic/detector/heartbeats/heartbeats.test.ts',
+      'emits `restarted` when a peer comes back with a new gpid': 'detector/heartbeats/heartbeats.test.ts',
     },
     health: {
       'resets a removed and re-added node, and ignores late results from before':
-        'traffic/health/outlier-detector.test.ts',
+        'balancer/health/outlier-detector.test.ts',
     },
     http: {
       'also waits for requests from before the server was removed and added back': 'traffic/http/server-pool.test.ts',
@@ -54,36 +53,36 @@ export default {
     kubernetes: { 'loses a Lease that was deleted and restored from a copy': 'services/kubernetes/protocol.test.ts' },
     core: {
       'Deadlines does not expire a call at the deadline of an earlier call with the same id':
-        'base/waiting/deadlines.test.ts',
+        'core/waiting/deadlines.test.ts',
     },
     'config/node': {
-      'detects that the parent directory is deleted and immediately recreated': 'base/config/node/file-watch.test.ts',
+      'detects that the parent directory is deleted and immediately recreated':
+        'services/config/node/file-watch.test.ts',
     },
 
     'transport/tcp': {
       ...transport,
-      'prefers the new connection if it has the same dialer or the peer has restarted':
-        'io/transport/tie-break.test.ts',
+      'prefers the new connection if it has the same dialer or the peer has restarted': 'transport/tie-break.test.ts',
     },
     'transport/websocket': transport,
     'transport/websocket/node': transport,
     'transport/udp': {
       'falls back to the learned address, or drops the peer, when its address is cleared':
-        'io/transport/udp-peers.test.ts',
+        'transport/udp-peers.test.ts',
     },
     'transport/gossip': {
       "a gossip transport replies on a peer's newer connection after the older connection closes":
-        'io/transport/gossip-streams.test.ts',
+        'transport/gossip-streams.test.ts',
     },
 
     raft: log,
     zab: log,
     paxos: log,
     'primary-backup': log,
-    'raft/core': { 'can be added again, and is then probed from scratch': 'replication/raft/removal.test.ts' },
+    'raft/core': { 'can be added again, and is then probed from scratch': 'raft/removal.test.ts' },
     'paxos/core': {
       'a member with an older tombstone does not cause a newer tombstone to be collected early':
-        'replication/paxos/register/client-records.test.ts',
+        'paxos/register/client-records.test.ts',
     },
     state: {
       'can be cancelled by id, or replaced by scheduling the same id again': 'replication/state/scheduler.test.ts',

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import type { Job } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { VirtualClock } from 'quorate/testing';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { drive } from '../../services/jobs/drive.ts';
 import { World } from '../../services/jobs/world.ts';
 import type { Rows } from '../parts.ts';

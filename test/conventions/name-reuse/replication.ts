@@ -3,11 +3,11 @@ import type { Journal } from 'quorate/core';
 import { openSession, type Proposer } from 'quorate/host/sessions';
 import { MergeState } from 'quorate/merge';
 import { VirtualClock } from 'quorate/testing';
-import { checkpoint, pendingCheckpoint } from '../../../src/io/driver/checkpoint.ts';
-import { recordChunks } from '../../../src/io/driver/record-checkpoints.ts';
-import { OpenCalls } from '../../../src/io/requests/open-calls.ts';
+import { checkpoint, pendingCheckpoint } from '../../../src/host/driver/checkpoint.ts';
+import { recordChunks } from '../../../src/host/driver/record-checkpoints.ts';
+import { OpenCalls } from '../../../src/host/requests/open-calls.ts';
+import { bytes, Log } from '../../host/sessions/ledger.ts';
 import { memberOf, MembershipHarness, runOf } from '../../replication/membership/machine-harness.ts';
-import { bytes, Log } from '../../replication/sessions/ledger.ts';
 import { nextTurn } from '../../support/next-turn.ts';
 import type { Rows } from '../parts.ts';
 

@@ -3,9 +3,9 @@ import { HealthChecks } from 'quorate/health';
 import { balancedFetch } from 'quorate/http';
 import { VirtualClock } from 'quorate/testing';
 import { ServerPool } from '../../../src/traffic/http/server-pool.ts';
+import { runOf } from '../../detector/heartbeats/any-message.ts';
+import { MachineRun } from '../../detector/heartbeats/machine-run.ts';
 import { never } from '../../services/jobs/world.ts';
-import { runOf } from '../../traffic/detector/heartbeats/any-message.ts';
-import { MachineRun } from '../../traffic/detector/heartbeats/machine-run.ts';
 import type { Rows } from '../parts.ts';
 
 export default {

@@ -1,6 +1,6 @@
 // A call in flight rejects with the reason of its signal, so the library's own signals must not say `failed`.
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import * as c from '../../../src/entries/coordination.ts';
 import { httpStatusOf, meaningOf } from '../../../src/entries/core.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
@@ -10,7 +10,7 @@ import { openShards } from '../../../src/entries/shards.ts';
 import { memoryStreams } from '../../../src/entries/stream.ts';
 import { MemoryTransactionStore, openCoordinator, saga } from '../../../src/entries/transaction.ts';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
-import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.ts';
+import { memoryNodeOptions, noopStateMachine } from '../../host/log/house-scenes.ts';
 import { LeaseServer, type LeaseObject, type Method } from '../../services/kubernetes/api-server.ts';
 import { clientOn } from '../../services/kubernetes/world.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';

@@ -1,4 +1,4 @@
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { createStore, Mutex } from '../../../src/entries/coordination.ts';
 import { ClosedError, systemClock } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';

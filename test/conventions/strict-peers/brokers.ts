@@ -2,7 +2,7 @@ import type { ConnectionOptions } from 'node:tls';
 import kafkajs from 'kafkajs';
 import { expect, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { checkServerOptions } from '../../../src/io/client/settings.ts';
+import { checkServerOptions } from '../../../src/engines/client/settings.ts';
 import { Bucket } from '../../../src/services/coordination/nats/bucket.ts';
 import { dial } from '../../../src/services/coordination/nats/dial.ts';
 import { MAX_PAGE_BYTES } from '../../../src/services/stream/engine.ts';

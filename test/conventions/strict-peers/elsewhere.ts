@@ -2,9 +2,9 @@ import type { Elsewhere } from '../parts.ts';
 
 export default {
   tests: {
-    balancer: { 'parses the examples in the specification': 'traffic/balancer/keys/proxy-header.test.ts' },
+    balancer: { 'parses the examples in the specification': 'balancer/keys/proxy-header.test.ts' },
     'balancer/layers': {
-      'writes the configured cookie attributes': 'traffic/balancer/layers/sessions/cookie-sessions.test.ts',
+      'writes the configured cookie attributes': 'balancer/layers/sessions/cookie-sessions.test.ts',
     },
     'balancer/node': {
       'precedes the data and, for a listener on %s, contains the address %s': 'traffic/tcp/tcp-proxy.test.ts',
@@ -36,13 +36,13 @@ export default {
     'session-token': { 'round-trip through a canonical printable string': 'replication/session-token/token.test.ts' },
 
     'transport/tcp': {
-      'TCP with TLS connects to %s through a router that %s SNI': 'io/transport/server-name.test.ts',
+      'TCP with TLS connects to %s through a router that %s SNI': 'transport/server-name.test.ts',
       'TCP with TLS alternates SNI only until the peer responds, and omits a trailing dot':
-        'io/transport/server-name.test.ts',
+        'transport/server-name.test.ts',
     },
-    'transport/udp': { 'maps an IPv4 address for an IPv6 socket': 'io/transport/udp-peers.test.ts' },
+    'transport/udp': { 'maps an IPv4 address for an IPv6 socket': 'transport/udp-peers.test.ts' },
     sql: {
-      'is refused before any statement if the server misreads its escapes': 'io/sql/driver-checks.test.ts',
+      'is refused before any statement if the server misreads its escapes': 'engines/sql/driver-checks.test.ts',
     },
 
     'coordination/etcd': {
@@ -55,7 +55,7 @@ export default {
         'services/coordination/consul/requests.test.ts',
     },
     'coordination/redis': {
-      '`redirectOf` parses a MOVED error that has an IPv6 address or only a port': 'io/redis/connection.test.ts',
+      '`redirectOf` parses a MOVED error that has an IPv6 address or only a port': 'engines/redis/connection.test.ts',
     },
     'coordination/etcd-gateway': {
       'the recorded transcript matches a real etcd server': 'services/coordination/etcd-gateway/twin.system.test.ts',

@@ -4,8 +4,8 @@ import { createServer, type IncomingMessage, type RequestListener } from 'node:h
 import type { AddressInfo, Socket } from 'node:net';
 import { createServer as createTlsServer, type TLSSocket } from 'node:tls';
 import { onTestFinished } from 'vitest';
-import { authority } from '../../io/transport/tls-setup.ts';
 import { startListener } from '../../traffic/tcp/loopback.ts';
+import { authority } from '../../transport/tls-setup.ts';
 
 /** A certificate for every name under which the tests call a server. */
 export const identity = await authority.issue('server', {

@@ -1,9 +1,9 @@
 import { expect, vi } from 'vitest';
 import { connectEtcd, type Fetch } from 'quorate/coordination/etcd';
 import { VirtualClock } from 'quorate/testing';
-import { checkServerOptions } from '../../../src/io/client/settings.ts';
-import { createDial } from '../../../src/io/redis/connection.ts';
-import { PostgresClient } from '../../../src/io/sql/postgres-client.ts';
+import { checkServerOptions } from '../../../src/engines/client/settings.ts';
+import { createDial } from '../../../src/engines/redis/connection.ts';
+import { PostgresClient } from '../../../src/engines/sql/postgres-client.ts';
 import { ConsulClient } from '../../../src/services/coordination/consul/client.ts';
 import { KeyCodec } from '../../../src/services/coordination/consul/keys.ts';
 import { lockTimeoutSql } from '../../../src/services/transaction/finish.ts';

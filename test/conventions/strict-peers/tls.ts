@@ -18,8 +18,8 @@ import { connectNatsStreams } from 'quorate/stream/nats';
 import { connectRedisStreams } from 'quorate/stream/redis';
 import { VirtualClock } from 'quorate/testing';
 import { openWebSocketTransport } from 'quorate/transport/websocket/node';
-import { authority } from '../../io/transport/tls-setup.ts';
 import { spinUntil } from '../../support/until.ts';
+import { authority } from '../../transport/tls-setup.ts';
 import type { Rows } from '../parts.ts';
 import { httpPeer, identity, tlsPeer, type Protocol } from './peers.ts';
 

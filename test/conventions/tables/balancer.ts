@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
+import { unlessAborted } from '../../../src/core/waiting/index.ts';
 import * as strategies from '../../../src/entries/balancer.ts';
 import * as layers from '../../../src/entries/balancer/layers.ts';
-import { unlessAborted } from '../../../src/base/waiting/index.ts';
 import { hmacSigner, tcpProxy } from '../../../src/entries/balancer/node.ts';
 import type { Row, RowFixture, Tables, WaitCheck } from '../table.ts';
 

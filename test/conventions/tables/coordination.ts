@@ -1,8 +1,10 @@
-import { unlessAborted } from '../../../src/base/waiting/index.ts';
+import { unlessAborted } from '../../../src/core/waiting/index.ts';
+import * as c from '../../../src/entries/coordination.ts';
 import { connectConsul } from '../../../src/entries/coordination/consul.ts';
-import { connectEtcd, type Fetch } from '../../../src/entries/coordination/etcd.ts';
+import * as embedded from '../../../src/entries/coordination/embedded.ts';
 import { etcdGateway } from '../../../src/entries/coordination/etcd-gateway.ts';
 import { openEtcdServer } from '../../../src/entries/coordination/etcd-server.ts';
+import { connectEtcd, type Fetch } from '../../../src/entries/coordination/etcd.ts';
 import { connectNats } from '../../../src/entries/coordination/nats.ts';
 import { connectStore, openStore } from '../../../src/entries/coordination/node.ts';
 import { connectPostgres, type PostgresRow } from '../../../src/entries/coordination/postgres.ts';
@@ -18,8 +20,6 @@ import { MemoryEngine } from '../../../src/services/coordination/memory-engine.t
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
 import type { Row, RowFixture, Tables, WaitCheck, BlockedCall } from '../table.ts';
-import * as embedded from '../../../src/entries/coordination/embedded.ts';
-import * as c from '../../../src/entries/coordination.ts';
 
 type Store = c.CoordinationStore;
 type Options = Parameters<BlockedCall['call']>[0];

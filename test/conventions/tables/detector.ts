@@ -1,8 +1,8 @@
+import * as d from '../../../src/entries/detector.ts';
 import { Heartbeats } from '../../../src/entries/detector/heartbeats.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { gpidOf } from '../../traffic/detector/heartbeats/any-message.ts';
+import { gpidOf } from '../../detector/heartbeats/any-message.ts';
 import { blockedReady, type RowFixture, type Tables } from '../table.ts';
-import * as d from '../../../src/entries/detector.ts';
 
 const LINK = { loss: 0.01, delay: { meanMs: 1, varianceMs2: 1 } };
 const REQUIREMENTS = { ...LINK, mistakeRecurrenceMs: 60_000, mistakeDurationMs: 1000 };

@@ -2,7 +2,7 @@ import { openRequests, type RequestsOptions } from '../../../src/entries/host.ts
 import { LeaderRoute, openSession, withSessions, type Proposer } from '../../../src/entries/host/sessions.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { noopStateMachine, PART } from '../../replication/log/house-scenes.ts';
+import { noopStateMachine, PART } from '../../host/log/house-scenes.ts';
 import type { RowFixture, Tables } from '../table.ts';
 
 /** A client and a server `a`. The server answers `members` requests at once, and all others only after `answer()`. */

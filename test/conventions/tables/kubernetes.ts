@@ -2,9 +2,9 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectKubernetes, kubernetesEndpoints } from '../../../src/entries/kubernetes.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
-import { Authority } from '../../io/transport/certificates.ts';
 import { leaseRows } from '../../services/kubernetes/house-rows.ts';
 import { MockApi } from '../../traffic/kubernetes/mock-api.ts';
+import { Authority } from '../../transport/certificates.ts';
 import type { RowFixture, Tables } from '../table.ts';
 
 const { ca } = await (await Authority.create('kubernetes')).issue('apiserver');

@@ -1,7 +1,7 @@
 import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { logRow, MACHINE, memoryNodeOptions } from '../../replication/log/house-scenes.ts';
+import { logRow, MACHINE, memoryNodeOptions } from '../../host/log/house-scenes.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 import type { Tables, WaitCheck, BlockedCall } from '../table.ts';
 

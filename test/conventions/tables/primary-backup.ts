@@ -3,7 +3,7 @@ import {
   PrimaryBackupNode,
   type PrimaryBackupNodeOptions,
 } from '../../../src/entries/primary-backup.ts';
-import { noopStateMachine, leaderLogRow, MACHINE, memoryNodeOptions } from '../../replication/log/house-scenes.ts';
+import { noopStateMachine, leaderLogRow, MACHINE, memoryNodeOptions } from '../../host/log/house-scenes.ts';
 import { openOnStore, StoreLink, withStore } from '../../services/primary-backup/node-store.ts';
 import type { Row, Tables } from '../table.ts';
 

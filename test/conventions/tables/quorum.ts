@@ -1,6 +1,6 @@
-import * as a from '../../../src/entries/quorum/analysis.ts';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { gather, Hints, majority, readRepair, sloppyQuorum, type QuorumOptions } from '../../../src/entries/quorum.ts';
+import * as a from '../../../src/entries/quorum/analysis.ts';
 import type { Row, Tables } from '../table.ts';
 
 const system = majority(['a', 'b', 'c']);

@@ -1,6 +1,6 @@
 import { RaftNode, seedNewCluster } from '../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
-import { leaderLogRow, MACHINE } from '../../replication/log/house-scenes.ts';
+import { leaderLogRow, MACHINE } from '../../host/log/house-scenes.ts';
 import type { Tables } from '../table.ts';
 
 export default {

@@ -1,6 +1,6 @@
+import { sleep } from '../../../src/core/waiting/index.ts';
 import * as r from '../../../src/entries/resilience.ts';
 import { Database } from '../../../src/entries/sql.ts';
-import { sleep } from '../../../src/base/waiting/index.ts';
 import type { Row, RowFixture, Tables, WaitCheck } from '../table.ts';
 
 type Runnable = Pick<r.Policy, 'run'>;

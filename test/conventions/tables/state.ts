@@ -5,7 +5,7 @@ import { defineState, openClient, openReplica, openReplicaOn, type ClusterCalls 
 import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/entries/state/node.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
-import { memoryNodeOptions } from '../../replication/log/house-scenes.ts';
+import { memoryNodeOptions } from '../../host/log/house-scenes.ts';
 import type { RowFixture, Tables, WaitCheck } from '../table.ts';
 
 const state = defineState({}, {});

@@ -1,5 +1,5 @@
 import { ZabNode } from '../../../src/entries/zab.ts';
-import { leaderLogRow, MACHINE } from '../../replication/log/house-scenes.ts';
+import { leaderLogRow, MACHINE } from '../../host/log/house-scenes.ts';
 import type { Tables } from '../table.ts';
 
 export default {

@@ -2,9 +2,9 @@ import type { Elsewhere } from '../parts.ts';
 
 export default {
   tests: {
-    core: { 'returns false for %s': 'base/core/error-meaning.test.ts' },
-    config: { 'lists every problem with its setting and source': 'base/config/build.test.ts' },
-    balancer: { "never lets a failure lower a node's latency estimate": 'traffic/balancer/latency-suite.ts' },
+    core: { 'returns false for %s': 'core/error-meaning.test.ts' },
+    config: { 'lists every problem with its setting and source': 'services/config/build.test.ts' },
+    balancer: { "never lets a failure lower a node's latency estimate": 'balancer/latency-suite.ts' },
     health: {
       '`allOf` reports a node as healthy to subscribers exactly when all sources do': 'traffic/health/all-of.test.ts',
     },
@@ -28,29 +28,26 @@ export default {
     'rpc/http': { 'rejects a pending read with the first failure reason': 'traffic/rpc/http-bodies.test.ts' },
 
     'transport/tcp': {
-      'a failed dial to a host with several addresses reports the error for each address':
-        'io/transport/dialing.test.ts',
+      'a failed dial to a host with several addresses reports the error for each address': 'transport/dialing.test.ts',
     },
     'storage/file': {
-      'a failed file store keeps reporting its first error, and modifies no more files':
-        'io/storage/file-store.test.ts',
+      'a failed file store keeps reporting its first error, and modifies no more files': 'storage/file-store.test.ts',
     },
-    sql: { 'a transaction with several fatal errors rejects with the first error': 'io/sql/database.test.ts' },
+    sql: { 'a transaction with several fatal errors rejects with the first error': 'engines/sql/database.test.ts' },
 
     host: {
       '`Driver` reports only the first failure when `deliver` throws and a pending write then fails':
-        'io/driver/driver.test.ts',
-      'NotReadyError names every problem, and each remedy once': 'replication/log/problems.test.ts',
+        'host/driver/driver.test.ts',
+      'NotReadyError names every problem, and each remedy once': 'host/log/problems.test.ts',
     },
     'host/sessions': {
-      'times out with an unknown outcome if %s': 'replication/sessions/session.test.ts',
+      'times out with an unknown outcome if %s': 'host/sessions/session.test.ts',
     },
     state: {
       "keeps the first attempt's %s outcome when retries fail with %s": 'replication/state/cluster-calls.test.ts',
     },
     'paxos/core': {
-      'has an unknown outcome if it was proposed and phase 1 is being retried':
-        'replication/paxos/register/once.test.ts',
+      'has an unknown outcome if it was proposed and phase 1 is being retried': 'paxos/register/once.test.ts',
     },
     membership: { 'a `left` update overrides an earlier `failed`': 'replication/membership/rules.test.ts' },
 

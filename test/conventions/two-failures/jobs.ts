@@ -2,7 +2,7 @@ import { expect, onTestFinished } from 'vitest';
 import { FinalError, RetryLaterError } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
 import { VirtualClock } from 'quorate/testing';
-import { decideRetry } from '../../../src/base/waiting/retry-decision.ts';
+import { decideRetry } from '../../../src/core/waiting/retry-decision.ts';
 import { judgeFailures } from '../../../src/services/jobs/failing.ts';
 import { examineQueues } from '../../../src/services/jobs/problems.ts';
 import { drive } from '../../services/jobs/drive.ts';

@@ -4,7 +4,7 @@ import { RetryLaterError } from 'quorate/jobs';
 import { VirtualClock } from 'quorate/testing';
 import { FinalError, saga, type Step } from 'quorate/transaction';
 import { toRabbitMq } from 'quorate/transaction/rabbitmq';
-import { LeasedConnection } from '../../../src/io/sql/leased-connection.ts';
+import { LeasedConnection } from '../../../src/engines/sql/leased-connection.ts';
 import { Scene } from '../../services/transaction/coordinator/scene.ts';
 import { MockAmqp } from '../../services/transaction/rabbitmq/mock-amqp.ts';
 import { nextTurn } from '../../support/next-turn.ts';

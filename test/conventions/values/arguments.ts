@@ -2,12 +2,12 @@
 import { DatabaseSync } from 'node:sqlite';
 import * as balancer from '../../../src/entries/balancer.ts';
 import * as layers from '../../../src/entries/balancer/layers.ts';
-import { CausalBroadcast } from '../../../src/entries/clock/broadcast.ts';
 import { FleetCache } from '../../../src/entries/cache/fleet.ts';
 import { HybridClock } from '../../../src/entries/clock.ts';
+import { CausalBroadcast } from '../../../src/entries/clock/broadcast.ts';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
-import { openStoreReplica, transact } from '../../../src/entries/coordination/embedded.ts';
 import * as c from '../../../src/entries/coordination.ts';
+import { openStoreReplica, transact } from '../../../src/entries/coordination/embedded.ts';
 import { Histogram } from '../../../src/entries/core.ts';
 import { Heartbeats } from '../../../src/entries/detector/heartbeats.ts';
 import * as hashing from '../../../src/entries/hashing.ts';
@@ -29,7 +29,7 @@ import * as t from '../../../src/entries/transaction.ts';
 import { CommitNode } from '../../../src/entries/transaction/commit.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
-import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.ts';
+import { memoryNodeOptions, noopStateMachine } from '../../host/log/house-scenes.ts';
 import { nextTurn } from '../../support/next-turn.ts';
 import type { Loans } from './rule.ts';
 

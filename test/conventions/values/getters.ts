@@ -1,20 +1,20 @@
 // The instances and arguments with which `values.system.test.ts` reads each property and method that returns data.
 import { DatabaseSync } from 'node:sqlite';
-import { ketamaRing } from '../../../src/entries/hashing/node.ts';
 import * as balancer from '../../../src/entries/balancer.ts';
 import * as c from '../../../src/entries/coordination.ts';
 import { Histogram } from '../../../src/entries/core.ts';
 import { NginxRing } from '../../../src/entries/hashing.ts';
+import { ketamaRing } from '../../../src/entries/hashing/node.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
-import { document, MergeState } from '../../../src/entries/merge.ts';
-import { memoryStreams } from '../../../src/entries/stream.ts';
 import { Membership } from '../../../src/entries/membership.ts';
+import { document, MergeState } from '../../../src/entries/merge.ts';
 import { RangeSet } from '../../../src/entries/merge/ranges.ts';
 import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { memoryStreams } from '../../../src/entries/stream.ts';
 import { Outbox, sqliteDatabase } from '../../../src/entries/transaction.ts';
 import { CommitNode } from '../../../src/entries/transaction/commit.ts';
-import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.ts';
+import { memoryNodeOptions, noopStateMachine } from '../../host/log/house-scenes.ts';
 import type { RowFixture } from '../table.ts';
 
 const bytes = Uint8Array.of(1);

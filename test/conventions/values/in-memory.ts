@@ -14,7 +14,7 @@ import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
 import { defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
 import { openTestState } from '../../../src/entries/state/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { memoryNodeOptions, noopStateMachine } from '../../replication/log/house-scenes.ts';
+import { memoryNodeOptions, noopStateMachine } from '../../host/log/house-scenes.ts';
 import type { Trip, Trips, Value } from './rule.ts';
 
 const encodingNetwork = (): MemoryNetwork => new MemoryNetwork({ codec: messagePackCodec() });

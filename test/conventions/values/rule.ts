@@ -2,7 +2,7 @@
 // No object is shared with the caller.
 import { inspect, isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
-import { resetWarnings } from '../../../src/base/core/report.ts';
+import { resetWarnings } from '../../../src/core/report.ts';
 import { isQuorateError } from '../../../src/entries/core.ts';
 import { catchWarnings, type Warning } from '../../support/warnings.ts';
 import { createFixture } from '../rules-setup.ts';

@@ -7,7 +7,7 @@ import type { ConformanceCase, TransportSetup } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
 import { memorySupports } from '../../tools/testing/conformance/memory-supports.ts';
 import { raftSetup } from '../../tools/testing/conformance/raft-setup.ts';
-import { PortNetwork, portSupports } from '../../io/transport/port-network.ts';
+import { PortNetwork, portSupports } from '../../transport/port-network.ts';
 import { webSocketCases } from './websocket/cases.ts';
 import type { Dialer, WebSocketSettings } from './websocket/settings.ts';
 

@@ -7,8 +7,8 @@ import * as raft from 'quorate/raft';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { scenarioOf } from '../../replication/raft/raft-scenario.ts';
-import { runScenario } from '../../replication/raft/raft-simulation.ts';
+import { scenarioOf } from '../../raft/raft-scenario.ts';
+import { runScenario } from '../../raft/raft-simulation.ts';
 
 /** The program's results as plain data. They must be identical in Node, in a page and in a worker. */
 export interface Findings {

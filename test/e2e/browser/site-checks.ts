@@ -1,5 +1,5 @@
 import type { Page } from 'playwright-core';
-import { ERRORS } from '../../../src/base/core/error-table.ts';
+import { ERRORS } from '../../../src/core/error-table.ts';
 
 type Check = (page: Page, site: { readonly origin: string; readonly file: string }) => Promise<void>;
 

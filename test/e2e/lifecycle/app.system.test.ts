@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe } from 'vitest';
+import { startDatabase } from '../../services/transaction/databases.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { isInstalled } from '../../support/servers/installed.ts';
 import { startRedis } from '../../support/servers/redis.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { freePorts } from '../process/free-ports.ts';
-import { startDatabase } from '../../services/transaction/databases.ts';
 import { describeAppLifecycle } from './app.ts';
 
 const SERVERS = {

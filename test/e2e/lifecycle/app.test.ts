@@ -1,4 +1,4 @@
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { describeAppLifecycle } from './app.ts';
 
 describeAppLifecycle('SQLite', async () => {

@@ -1,6 +1,6 @@
 import { vi } from 'vitest';
 import { connectStore, openStore } from 'quorate/coordination/node';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { freePorts } from '../process/free-ports.ts';
 import { deploy, type StoreBackend } from './coordination.ts';
 import { describeLifecycle } from './scenarios.ts';

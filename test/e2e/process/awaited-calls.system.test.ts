@@ -1,5 +1,5 @@
 import { describe, it } from 'vitest';
-import { expectExit } from '../../io/transport/expect-exit.ts';
+import { expectExit } from '../../transport/expect-exit.ts';
 
 /** Sets up in-process nodes without sockets: each message is delivered by a system clock timer. */
 const NETWORK = `

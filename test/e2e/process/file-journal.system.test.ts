@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.ts';
+import { journalOptions, temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { budget } from '../../support/budget.ts';
-import { journalOptions, temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { bundledForTests } from './bundle.ts';
 
 const program = bundledForTests(['test/e2e/process/file-journal-writer.ts']);

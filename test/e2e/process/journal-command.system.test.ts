@@ -2,8 +2,8 @@ import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
-import { entry } from '../../io/storage/records.ts';
-import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-journal.ts';
+import { entry } from '../../storage/records.ts';
+import { journalOptions, temporaryDirectory, withJournal } from '../../storage/temporary-journal.ts';
 import { freePorts } from './free-ports.ts';
 import { journalPrograms } from './journal-servers.ts';
 

@@ -6,7 +6,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import type { CoordinationStore } from '../../../src/entries/coordination.ts';
 import { openStore } from '../../../src/entries/coordination/node.ts';
 import { accessOf } from '../../../src/services/coordination/embedded/access.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { bundledForTests } from './bundle.ts';
 import { freePorts } from './free-ports.ts';
 

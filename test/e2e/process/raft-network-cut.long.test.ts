@@ -1,7 +1,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { bundledForTests } from './bundle.ts';
 import type { PartitionRunReport } from './cut-run.ts';
 import { detectIsolation } from './network.ts';

@@ -4,8 +4,8 @@ import { isQuorateError } from '../../../src/entries/core.ts';
 import { RaftNode, type RaftNodeEvents } from '../../../src/entries/raft.ts';
 import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.ts';
 import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
-import { line, Notebook } from '../../replication/raft/node-cluster.ts';
+import { line, Notebook } from '../../raft/node-cluster.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 
 const IDS = ['a', 'b', 'c'];
 /** A generous timeout for every wait in this file. */

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
-import { kvClusters } from './kv-cluster.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { KvClients } from './kv-clients.ts';
+import { kvClusters } from './kv-cluster.ts';
 import { pause } from './pause.ts';
 
 const startKvCluster = kvClusters();

@@ -10,8 +10,8 @@ import { RaftNode } from '../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { parseRecording, RecordingTransport, VirtualClock, type Recording } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { isThorough } from '../../support/budget.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { bundledForTests } from './bundle.ts';
 import { Lines } from './lines.ts';
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.ts';
+import { seededRandom } from '../../../src/core/random.ts';
 import { isInstalled } from '../../support/servers/installed.ts';
 import { startMariadb } from '../../support/servers/mariadb.ts';
 import { startNats } from '../../support/servers/nats.ts';

@@ -10,7 +10,7 @@ import { CLUSTER } from '../../../examples/replicated-kv/protocol.ts';
 import type { QuorateError } from '../../../src/entries/core.ts';
 import { openTcpTransport, type ConnectionRefusedError } from '../../../src/entries/transport/tcp.ts';
 import { budget, isThorough } from '../../support/budget.ts';
-import { Authority } from '../../io/transport/certificates.ts';
+import { Authority } from '../../transport/certificates.ts';
 import { bundleExample } from './bundle.ts';
 import { startDemo, type DemoResult, type DemoProcess } from './demo-process.ts';
 

@@ -3,6 +3,7 @@
  * unref'd, and there is no socket.
  */
 import { once } from 'node:events';
+import { EngineCalls } from '../../../src/engines/client/engine-calls.ts';
 import {
   createStore,
   Election,
@@ -15,7 +16,6 @@ import {
   type StoreEngine,
 } from '../../../src/entries/coordination.ts';
 import { systemClock as clock } from '../../../src/entries/core.ts';
-import { EngineCalls } from '../../../src/io/client/engine-calls.ts';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
 import { clientOf } from '../../services/coordination/owners.ts';
 

@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { uncaughtDuring } from '../raft/node-cluster.ts';
 import { inspect } from '../../../src/entries/inspect.ts';
 import {
   Distances,
@@ -9,6 +8,7 @@ import {
   type MembershipOptions,
 } from '../../../src/entries/membership.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { uncaughtDuring } from '../../raft/node-cluster.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
 /** Members on a virtual clock. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { addDots, emptyContext, encodeContext } from '../../../src/base/clock/context.ts';
+import { addDots, emptyContext, encodeContext } from '../../../src/clock/context.ts';
 import { ContextBases } from '../../../src/replication/merge/replica/context-bases.ts';
 
 function comparisonOf(runs: number) {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { messagePackCodec } from '../../../src/base/codec/messagepack.ts';
+import { messagePackCodec } from '../../../src/core/codec/messagepack.ts';
 import { CounterTombstones } from '../../../src/replication/merge/replica/counter-marks.ts';
 import { MergeStore, type Path } from '../../../src/replication/merge/store.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { encodeContext } from '../../../src/base/clock/context.ts';
+import { encodeContext } from '../../../src/clock/context.ts';
 import { decodePeerContext } from '../../../src/replication/merge/replica/peer-context.ts';
 import { absorbSubtotals } from '../../../src/replication/merge/types/counter.ts';
 import { Site } from '../../../src/replication/merge/types/type.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { addDots, emptyContext, type CausalContext } from '../../../src/base/clock/context.ts';
+import { addDots, emptyContext, type CausalContext } from '../../../src/clock/context.ts';
 import { without } from '../../../src/replication/merge/events.ts';
 import {
   EarlyDeltas,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { emptyContext, encodeContext } from '../../../src/base/clock/context.ts';
-import { seedRandom } from '../../../src/base/core/random.ts';
+import { emptyContext, encodeContext } from '../../../src/clock/context.ts';
+import { seedRandom } from '../../../src/core/random.ts';
 import { initialMergeState, MergeMachine } from '../../../src/replication/merge/replica/machine.ts';
 import { MergeStore } from '../../../src/replication/merge/store.ts';
 

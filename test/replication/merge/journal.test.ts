@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { uncaughtDuring } from '../raft/node-cluster.ts';
 import { counter, MergeState, register } from '../../../src/entries/merge.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
+import { uncaughtDuring } from '../../raft/node-cluster.ts';
 import { Group } from './group.ts';
 
 describe('a replica with a journal', () => {

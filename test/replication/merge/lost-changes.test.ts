@@ -1,4 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
+import { resetWarnings } from '../../../src/core/report.ts';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { seededRandom } from '../../../src/entries/core.ts';
 import { counter, document, MergeState, register, set } from '../../../src/entries/merge.ts';
@@ -6,7 +7,6 @@ import { openMergeReplica } from '../../../src/entries/merge/replica.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { resetWarnings } from '../../../src/base/core/report.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 import { Group } from './group.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { emptyContext, encodeContext } from '../../../src/base/clock/context.ts';
-import { seedRandom } from '../../../src/base/core/random.ts';
+import { emptyContext, encodeContext } from '../../../src/clock/context.ts';
+import { seedRandom } from '../../../src/core/random.ts';
 import { encodeDelta } from '../../../src/replication/merge/delta-codec.ts';
 import { beginComparison } from '../../../src/replication/merge/ranges/compare.ts';
 import { RangeSet } from '../../../src/replication/merge/ranges/range-set.ts';

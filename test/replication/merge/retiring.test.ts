@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { encodeVector } from '../../../src/base/clock/vector.ts';
+import { encodeVector } from '../../../src/clock/vector.ts';
 import { ForgottenRuns } from '../../../src/replication/merge/replica/forgotten-runs.ts';
 import { neededRetirements, retiredRuns } from '../../../src/replication/merge/retired.ts';
 import { MAX_FORGOTTEN, MergeStore } from '../../../src/replication/merge/store.ts';

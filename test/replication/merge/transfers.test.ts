@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { emptyContext } from '../../../src/base/clock/context.ts';
+import { emptyContext } from '../../../src/clock/context.ts';
 import { decodeDelta, encodeDelta } from '../../../src/replication/merge/delta-codec.ts';
 import type { PartId } from '../../../src/replication/merge/replica/messages.ts';
 import { Removals } from '../../../src/replication/merge/replica/removals.ts';

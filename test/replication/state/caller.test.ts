@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Reporter } from '../../../src/base/core/report.ts';
+import { Reporter } from '../../../src/core/report.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { counter, defineState } from '../../../src/entries/state.ts';
-import { DEFAULT_LIMITS } from '../../../src/replication/sessions/limits.ts';
+import { DEFAULT_LIMITS } from '../../../src/host/sessions/limits.ts';
 import { Caller } from '../../../src/replication/state/caller.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 import { ids, StateCluster } from './cluster.ts';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Reporter } from '../../../src/base/core/report.ts';
+import { Reporter } from '../../../src/core/report.ts';
 import { CapacityMonitor, parseCapacity, percentOf, type Usage } from '../../../src/replication/state/capacity.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 

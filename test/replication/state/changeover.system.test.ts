@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { uncaughtDuring } from '../raft/node-cluster.ts';
 import { defineState, map, type AnyState } from '../../../src/entries/state.ts';
+import { uncaughtDuring } from '../../raft/node-cluster.ts';
 import { ids, loggingCalls, StateCluster } from './cluster.ts';
 
 const collections = { seats: map<string, string>() };

@@ -11,7 +11,7 @@ import {
   type AnyState,
 } from '../../../src/entries/state.ts';
 import { openTestState } from '../../../src/entries/state/testing.ts';
-import { replacedError } from '../../../src/replication/log/log-errors.ts';
+import { replacedError } from '../../../src/host/log/log-errors.ts';
 import { LostRuns } from '../../../src/replication/state/updates/lost-runs.ts';
 import { ids, StateCluster, loggingCalls } from './cluster.ts';
 

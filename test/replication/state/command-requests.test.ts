@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { isBytes } from '../../../src/base/core/bytes.ts';
+import { isBytes } from '../../../src/core/bytes.ts';
 import { type NodeId, type Transport } from '../../../src/entries/core.ts';
 import { RequestError } from '../../../src/entries/host.ts';
 import { isWorthRepeating } from '../../../src/entries/host/sessions.ts';

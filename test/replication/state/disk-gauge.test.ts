@@ -1,11 +1,11 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Reporter } from '../../../src/base/core/report.ts';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
-import { internalsOf } from '../../../src/replication/log/node-internals.ts';
+import { Reporter } from '../../../src/core/report.ts';
+import { internalsOf } from '../../../src/host/log/node-internals.ts';
 import { CapacityMonitor } from '../../../src/replication/state/capacity.ts';
 import { addDiskGauge } from '../../../src/replication/state/node/disk-gauge.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 it.each([
   [3, 10, false],

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { defineState, map } from '../../../src/entries/state.ts';
 import { openMember } from '../../../src/entries/state/node.ts';
-import { encodeRecord } from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import { encodeRecord } from '../../../src/raft/leader-log/record-codec.ts';
 import { wasStartedWithoutJoin } from '../../../src/replication/state/node/forgotten-join.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
 

@@ -1,7 +1,7 @@
 import { syncBuiltinESMExports } from 'node:module';
 import v8 from 'node:v8';
 import { afterEach, expect, it, vi } from 'vitest';
-import { Reporter } from '../../../src/base/core/report.ts';
+import { Reporter } from '../../../src/core/report.ts';
 import { CapacityMonitor } from '../../../src/replication/state/capacity.ts';
 import { oldSpaceBytes, usableHeapBytes, watchHeap } from '../../../src/replication/state/node/heap.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { sessionLimits, sessionRules } from '../../../src/replication/sessions/session-command.ts';
+import { sessionLimits, sessionRules } from '../../../src/host/sessions/session-command.ts';
 import { Housekeeping } from '../../../src/replication/state/housekeeping.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 

@@ -3,7 +3,7 @@ import type { QuorateError } from '../../../src/entries/core.ts';
 import { plainCommand } from '../../../src/entries/host/sessions.ts';
 import { counter, defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { encodeSessionCommand } from '../../../src/host/sessions/session-command.ts';
 import { encodeBatch, stampedBatch } from '../../../src/replication/state/batch.ts';
 import { withTimestamp } from '../../../src/replication/state/calls/stamp.ts';
 import { encodeCall } from '../../../src/replication/state/command.ts';

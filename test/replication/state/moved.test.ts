@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import type { AddressRedirect } from '../../../src/io/driver/member-addresses.ts';
+import type { AddressRedirect } from '../../../src/host/driver/member-addresses.ts';
 import { preferConfigured, refuseCopy, storeNewAddress } from '../../../src/replication/state/node/moved.ts';
 
 const dialed = (redirect: AddressRedirect, stored: Record<string, string>) =>

@@ -4,16 +4,16 @@ import { QuorateError } from '../../../src/entries/core.ts';
 import { plainCommand } from '../../../src/entries/host/sessions.ts';
 import { counter, defineState, map, queue, schedule } from '../../../src/entries/state.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { encodeSessionCommand } from '../../../src/host/sessions/session-command.ts';
 import type { CommandAnswer } from '../../../src/replication/state/call-result.ts';
 import { encodeCall } from '../../../src/replication/state/command.ts';
 import { isOverdue } from '../../../src/replication/state/overdue.ts';
 import { UPDATES } from '../../../src/replication/state/programs.ts';
-import { Primary, type PrimaryOptions } from '../../../src/replication/state/updates/primary.ts';
-import { StateLog } from './state-log.ts';
 import { Epoch } from '../../../src/replication/state/updates/epoch.ts';
 import { LostRuns } from '../../../src/replication/state/updates/lost-runs.ts';
+import { Primary, type PrimaryOptions } from '../../../src/replication/state/updates/primary.ts';
 import { encodePart, UpdateWriter } from '../../../src/replication/state/updates/update.ts';
+import { StateLog } from './state-log.ts';
 
 const state = defineState(
   { values: map<string, string>(), line: queue<string>(), sum: counter(), timers: schedule() },

@@ -7,8 +7,8 @@ import { openMembership } from '../../../src/entries/membership/node.ts';
 import { defineState, map } from '../../../src/entries/state.ts';
 import { openMember } from '../../../src/entries/state/node.ts';
 import { openStreams } from '../../../src/entries/stream/node.ts';
-import { requireProtection } from '../../../src/io/transport/secrets.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { requireProtection } from '../../../src/transport/secrets.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 
 const state = defineState({ notes: map<string, string>() }, {}, {});
 const unprotected = { code: 'invalid-option', message: expect.stringContaining('secret is not set') };

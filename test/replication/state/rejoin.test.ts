@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Reporter } from '../../../src/base/core/report.ts';
+import { Reporter } from '../../../src/core/report.ts';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
 import { checkClusterName, removeOldIncarnation, readyAsVoter } from '../../../src/replication/state/node/rejoin.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { counter, defineState, openClient } from '../../../src/entries/state.ts';
-import { CountingClock } from '../../io/driver/counting-clock.ts';
-import { intercept } from '../../io/requests/intercept.ts';
+import { CountingClock } from '../../host/driver/counting-clock.ts';
+import { intercept } from '../../host/requests/intercept.ts';
 import { budget, isThorough } from '../../support/budget.ts';
 import { FEW_HEARTBEATS, ids, StateCluster } from './cluster.ts';
 import { store } from './replica-setup.ts';

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ByteReader, ByteWriter } from '../../../src/core/codec/bytes.ts';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
-import { ByteReader, ByteWriter } from '../../../src/base/codec/bytes.ts';
-import { readValue, writeValue } from '../../../src/replication/state/values.ts';
 import { seal } from '../../../src/replication/state/seal.ts';
+import { readValue, writeValue } from '../../../src/replication/state/values.ts';
 import { budget } from '../../support/budget.ts';
 
 class Money {

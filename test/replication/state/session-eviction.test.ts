@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { encodeSessionCommand, parseSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { encodeSessionCommand, parseSessionCommand } from '../../../src/host/sessions/session-command.ts';
 import type { CommandAnswer } from '../../../src/replication/state/call-result.ts';
 import { EVICTS_AFTER_MS } from '../../../src/replication/state/command-requests.ts';
 import { SessionEviction } from '../../../src/replication/state/session-eviction.ts';

@@ -4,7 +4,7 @@ import { plainCommand, sessionLimits, sessionRules } from '../../../src/entries/
 import { counter, defineState, openClient, openReplica, type ReplicaOptions } from '../../../src/entries/state.ts';
 import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { encodeSessionCommand } from '../../../src/replication/sessions/session-command.ts';
+import { encodeSessionCommand } from '../../../src/host/sessions/session-command.ts';
 import { encodeBatch } from '../../../src/replication/state/batch.ts';
 import { encodeCall } from '../../../src/replication/state/command.ts';
 import { announcement } from '../../../src/replication/state/programs.ts';

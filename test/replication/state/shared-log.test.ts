@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { onNodeFailure, notifyNodeFailure } from '../../../src/replication/log/node-failure.ts';
-import { internalsOf } from '../../../src/replication/log/node-internals.ts';
-import type { CommittedCommand } from '../../../src/replication/log/state-machine.ts';
+import { onNodeFailure, notifyNodeFailure } from '../../../src/host/log/node-failure.ts';
+import { internalsOf } from '../../../src/host/log/node-internals.ts';
+import type { CommittedCommand } from '../../../src/host/log/state-machine.ts';
 import { guestNode, SharedMachine } from '../../../src/replication/state/shared-log.ts';
 
 function share(count: number) {

@@ -1,4 +1,4 @@
-import { trySend, type Channel, type Transport } from '../../../src/base/core/transport.ts';
+import { trySend, type Channel, type Transport } from '../../../src/core/transport.ts';
 import type { NodeId } from '../../../src/entries/core.ts';
 import { MemoryNetwork, type MemoryTransportOptions } from '../../../src/entries/transport/memory.ts';
 

@@ -2,13 +2,13 @@ import type { Journal } from '../../../src/entries/core.ts';
 import type { CommittedCommand } from '../../../src/entries/host.ts';
 import { plainCommand, resultOf, type SessionAnswer } from '../../../src/entries/host/sessions.ts';
 import type { AnyState } from '../../../src/entries/state.ts';
-import { checkpointChunks } from '../../../src/io/driver/checkpoint.ts';
-import { openSnapshot } from '../../../src/replication/log/snapshot-header.ts';
+import { checkpointChunks } from '../../../src/host/driver/checkpoint.ts';
+import { openSnapshot } from '../../../src/host/log/snapshot-header.ts';
 import { toError, unwrapResult, type CallResult } from '../../../src/replication/state/call-result.ts';
+import { withTimestamp } from '../../../src/replication/state/calls/stamp.ts';
 import { encodeCall } from '../../../src/replication/state/command.ts';
 import { CollectionMachine, type StateMachineOptions } from '../../../src/replication/state/machine.ts';
 import { announcement } from '../../../src/replication/state/programs.ts';
-import { withTimestamp } from '../../../src/replication/state/calls/stamp.ts';
 
 /** A single-member in-memory log that applies commands immediately. */
 export class StateLog {

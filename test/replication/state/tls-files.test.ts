@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
-import { checkIdentity } from '../../../src/io/transport/tcp/tls-options.ts';
 import { fromFiles, reloadingTls, TlsReloader, type TlsFiles } from '../../../src/replication/state/node/tls-files.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
-import { authority } from '../../io/transport/tls-setup.ts';
+import { checkIdentity } from '../../../src/transport/tcp/tls-options.ts';
+import { authority } from '../../transport/tls-setup.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-tls-'));
 afterAll(() => rmSync(folder, { recursive: true }));

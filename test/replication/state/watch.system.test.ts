@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { defineState } from '../../../src/entries/state.ts';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
-import { intercept } from '../../io/requests/intercept.ts';
+import { intercept } from '../../host/requests/intercept.ts';
 import { ids, StateCluster } from './cluster.ts';
 import { collections, collectResults, querySpy, state } from './watch-setup.ts';
 

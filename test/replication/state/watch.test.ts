@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { Reporter } from '../../../src/base/core/report.ts';
+import { Reporter } from '../../../src/core/report.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { openTestCluster, openTestState } from '../../../src/entries/state/testing.ts';
-import { ids, StateCluster, loggingCalls } from './cluster.ts';
-import { querySpy, state, collectResults } from './watch-setup.ts';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { READ } from '../../../src/replication/state/watches/protocol.ts';
 import { Watches } from '../../../src/replication/state/watches/watches.ts';
+import { ids, StateCluster, loggingCalls } from './cluster.ts';
+import { querySpy, state, collectResults } from './watch-setup.ts';
 
 describe('a watch', () => {
   it.each<[string, unknown[], string, unknown[], unknown[]]>([

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Reporter } from '../../../src/base/core/report.ts';
-import { unlessAborted } from '../../../src/base/waiting/index.ts';
+import { Reporter } from '../../../src/core/report.ts';
+import { unlessAborted } from '../../../src/core/waiting/index.ts';
 import { QuorateError, TimeoutError } from '../../../src/entries/core.ts';
 import { counter, defineState } from '../../../src/entries/state.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import type { RetriedCall } from '../../../src/replication/sessions/attempts.ts';
+import type { RetriedCall } from '../../../src/host/sessions/attempts.ts';
 import { Watches } from '../../../src/replication/state/watches/watches.ts';
 
 /** Creates a client's `Watches` on a mock member whose result changes with each request. */

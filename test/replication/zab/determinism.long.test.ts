@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.ts';
 import { create, parseMessage, type ZabState } from '../../../src/entries/zab.ts';
 import type { ElectionMessage } from '../../../src/replication/zab/messages.ts';
+import { hasDefaultSeeds, namingSeed } from '../../host/seeds.ts';
+import { SMALL_LIMITS, RandomInputs, type ElectionMessages } from '../../raft/random-inputs.ts';
 import { seedsFor } from '../../support/budget.ts';
-import { hasDefaultSeeds, namingSeed } from '../seeds.ts';
-import { SMALL_LIMITS, RandomInputs, type ElectionMessages } from '../raft/random-inputs.ts';
 import { Server } from './script.ts';
 
 type Messages = ElectionMessages<ElectionMessage, ZabState>;

@@ -8,8 +8,8 @@ import { openFileJournal } from '../../../src/entries/storage/file.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { runCommand } from '../../../src/tools/cli/run.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 
 const state = defineState(
   { indexes: map<string, number>() },

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { entries } from '../raft/script.ts';
+import { entries } from '../../raft/script.ts';
 import { FIVE, receivers, Server } from './script.ts';
 
 type Options = ConstructorParameters<typeof Server>[1];

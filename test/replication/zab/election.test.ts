@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { initialState } from '../../../src/entries/zab.ts';
-import { entries } from '../raft/script.ts';
+import { entries } from '../../raft/script.ts';
 import { Ensemble, FIVE, receivers, Server } from './script.ts';
 
 function looking(...[id, options]: ConstructorParameters<typeof Server>): Server {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseMessage, type ZabMessage } from '../../../src/entries/zab.ts';
-import { message as raftMessage } from '../raft/any-message.ts';
+import { message as raftMessage } from '../../raft/any-message.ts';
 
 const examples: readonly ZabMessage[] = [
   { type: 'notification', round: 3, state: 'looking', leader: 'a', epoch: 2, index: 7 },

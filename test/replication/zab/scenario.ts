@@ -1,7 +1,7 @@
 import { seededRandom, type NodeId } from '../../../src/entries/core.ts';
-import { scenarioOf, withPrimaries, type Scenario, type ScenarioOptions } from '../raft/raft-scenario.ts';
-import type { LogMessage, LogModule } from '../raft/raft-simulation.ts';
 import * as zab from '../../../src/entries/zab.ts';
+import { scenarioOf, withPrimaries, type Scenario, type ScenarioOptions } from '../../raft/raft-scenario.ts';
+import type { LogMessage, LogModule } from '../../raft/raft-simulation.ts';
 
 /**
  * The scenario for a seed: Raft's faults with a random `finalizeWaitMs`. Half of the runs have primaries instead of

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../../src/entries/core.ts';
 import { create, initialState, type ZabOptions, type ZabState, type Zxid } from '../../../src/entries/zab.ts';
+import { voterIdsIn } from '../../../src/raft/leader-log/configuration.ts';
+import { lastTerm } from '../../../src/raft/leader-log/log.ts';
 import type { ElectionMessage, Notification } from '../../../src/replication/zab/messages.ts';
-import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.ts';
-import { lastTerm } from '../../../src/replication/consensus/leader-log/log.ts';
-import { ScriptedGroup, ScriptedServer, type InitialServerState, type StepResult } from '../raft/script.ts';
+import { ScriptedGroup, ScriptedServer, type InitialServerState, type StepResult } from '../../raft/script.ts';
 
 /** The effects of one step of a Zab server. */
 export type ZabStepResult = StepResult<ElectionMessage>;

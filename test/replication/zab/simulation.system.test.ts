@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { checkLinearizability, keyValueModel } from '../../../src/entries/testing.ts';
-import { seedsFor } from '../../support/budget.ts';
-import { hasDefaultSeeds } from '../seeds.ts';
-import { clientHistory } from '../raft/client-history.ts';
-import { runScenario, type RunResult } from '../raft/raft-simulation.ts';
-import { zabRunOf } from './scenario.ts';
 import * as zab from '../../../src/entries/zab.ts';
+import { hasDefaultSeeds } from '../../host/seeds.ts';
+import { clientHistory } from '../../raft/client-history.ts';
+import { runScenario, type RunResult } from '../../raft/raft-simulation.ts';
+import { seedsFor } from '../../support/budget.ts';
+import { zabRunOf } from './scenario.ts';
 
 const seeds = seedsFor(6, 400);
 

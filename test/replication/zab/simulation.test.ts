@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { runScenario } from '../../raft/raft-simulation.ts';
 import { FIRST_SEED } from '../../support/budget.ts';
-import { runScenario } from '../raft/raft-simulation.ts';
 import { zabRunOf } from './scenario.ts';
 
 /** The first seed after those of the gate and the long run. */

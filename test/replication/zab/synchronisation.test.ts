@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { initialState, replay } from '../../../src/entries/zab.ts';
-import { configurationOf, entries, type Message } from '../raft/script.ts';
+import { configurationOf, entries, type Message } from '../../raft/script.ts';
 import { Ensemble, Server, type ZabStepResult } from './script.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { processWarner, Reporter } from '../../../src/base/core/report.ts';
-import { Database } from '../../../src/io/sql/database.ts';
+import { processWarner, Reporter } from '../../../src/core/report.ts';
+import { Database } from '../../../src/engines/sql/database.ts';
 import {
   findSchema,
   parseTableNaming,

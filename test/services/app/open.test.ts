@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { openApp, type AppOptions } from '../../../src/entries/app.ts';
 import { counter, defineState } from '../../../src/entries/state.ts';
-import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { partsOf } from '../../../src/services/app/create-app.ts';
 import { readAppUrl } from '../../../src/services/app/node/location.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { expectSharedParts, expectSharedSagas, RULE, SAGA_OPTIONS } from './all-parts.ts';
 
 const state = defineState({ stock: counter() }, { restock: ({ stock }, count: number) => stock.add(count) });

@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { expectJoinsUserTransactions } from './user-transactions.ts';
 
 describe("an app on the user's SQLite handle", () => {

@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { afterEach, expect, it, vi } from 'vitest';
-import type { SecuredUrl } from '../../../src/io/sql/url-tls.ts';
+import type { SecuredUrl } from '../../../src/engines/sql/url-tls.ts';
 import { createPgPool, readPgTls } from '../../../src/services/app/node/pg-pool.ts';
 
 afterEach(() => void vi.unstubAllEnvs());

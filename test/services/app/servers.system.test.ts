@@ -1,12 +1,12 @@
 import { build } from 'esbuild';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { missingPackageError } from '../../../src/core/optional-package.ts';
 import { openApp } from '../../../src/entries/app.ts';
 import { Mutex } from '../../../src/entries/coordination.ts';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
 import { sqlStore } from '../../../src/entries/coordination/sql.ts';
 import { postgresDatabase } from '../../../src/entries/sql.ts';
-import { missingPackageError } from '../../../src/base/core/optional-package.ts';
 import { drivers } from '../../../src/services/app/node/databases.ts';
 import { isThorough } from '../../support/budget.ts';
 import { Relay } from '../../support/relay.ts';

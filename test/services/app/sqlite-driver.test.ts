@@ -3,8 +3,8 @@ import Sqlite from 'libsql';
 import { expect, it, vi } from 'vitest';
 import { openApp } from '../../../src/entries/app.ts';
 import { drivers } from '../../../src/services/app/node/databases.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { fakePackage } from '../../support/fake-package.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 
 it('an app prefers an already loaded SQLite driver, so that file locks are shared', () => {
   expect(Object.keys(drivers['sqlite:']!)).toEqual(['libsql', 'node:sqlite', 'better-sqlite3']);

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { Database } from '../../../src/io/sql/database.ts';
-import { betweenUserStatements } from '../../../src/io/sql/sqlite-turns.ts';
+import { Database } from '../../../src/engines/sql/database.ts';
+import { betweenUserStatements } from '../../../src/engines/sql/sqlite-turns.ts';
 import { sqliteDrivers } from '../../../src/services/app/node/sqlite.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 

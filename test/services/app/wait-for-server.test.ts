@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
 import { waitForServer } from '../../../src/services/app/node/wait-for-server.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkUrl } from '../../../src/io/client/url.ts';
+import { checkUrl } from '../../../src/engines/client/url.ts';
 import { checkName, checkUser } from '../../../src/services/coordination/checks.ts';
 import { checkHttpOptions } from '../../../src/services/coordination/requests/settings.ts';
 

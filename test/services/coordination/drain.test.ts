@@ -1,6 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import {
   Barrier,
   Election,
@@ -15,7 +15,7 @@ import { VirtualClock } from '../../../src/entries/testing.ts';
 import { createStore } from '../../../src/services/coordination/create-store.ts';
 import { needsDrain } from '../../../src/services/coordination/drain.ts';
 import { internalsOf } from '../../../src/services/coordination/internals.ts';
-import { CountingClock } from '../../io/driver/counting-clock.ts';
+import { CountingClock } from '../../host/driver/counting-clock.ts';
 import { World } from '../shards/world.ts';
 
 type Store = ReturnType<typeof memoryStore>;

@@ -3,9 +3,9 @@ import { createServer, type AddressInfo } from 'node:net';
 import { expect, it } from 'vitest';
 import { Mutex, type CoordinationStore, type WatchEvent } from '../../../src/entries/coordination.ts';
 import type { Clock } from '../../../src/entries/core.ts';
-import { expectExit } from '../../io/transport/expect-exit.ts';
 import { Relay } from '../../support/relay.ts';
 import { until } from '../../support/until.ts';
+import { expectExit } from '../../transport/expect-exit.ts';
 
 /** How {@link testFaults} connects. */
 export interface FaultSetup {

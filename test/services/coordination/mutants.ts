@@ -282,7 +282,7 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'cancels a commit that waits for a standby',
     suite: 'test/services/coordination/postgres/standby.long.test.ts',
-    file: 'io/sql/postgres-client.ts',
+    file: 'engines/sql/postgres-client.ts',
     find: 'if (isQueued) void query.cancel();',
     replace: 'void query.cancel();',
   },
@@ -492,8 +492,8 @@ export const coordinationMutants: readonly Mutant[] = [
   },
   {
     name: 'the keys of a store in a Redis Cluster move although they have a hash tag',
-    suite: 'test/io/redis/address.test.ts',
-    file: 'io/redis/address.ts',
+    suite: 'test/engines/redis/address.test.ts',
+    file: 'engines/redis/address.ts',
     find: '.test(keyPrefix)) return keyPrefix;',
     replace: '.test(keyPrefix)) return `{${keyPrefix}}`;',
   },
@@ -514,7 +514,7 @@ export const coordinationMutants: readonly Mutant[] = [
   {
     name: 'trusts the first Redis sentinel that responds',
     suite: 'test/services/coordination/redis/engine.test.ts',
-    file: 'io/redis/sentinels.ts',
+    file: 'engines/redis/sentinels.ts',
     find: 'votes.toSorted((a, b) => votesOf(b) - votesOf(a))',
     replace: 'votes',
   },

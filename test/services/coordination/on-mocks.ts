@@ -1,5 +1,5 @@
 import { headers } from '@nats-io/transport-node';
-import { Reporter } from '../../../src/base/core/report.ts';
+import { Reporter } from '../../../src/core/report.ts';
 import type { CoordinationStore } from '../../../src/entries/coordination.ts';
 import { NatsLink } from '../../../src/services/coordination/nats/connection.ts';
 import { NatsEngine, type NatsEngineOptions } from '../../../src/services/coordination/nats/engine.ts';

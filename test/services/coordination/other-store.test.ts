@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { processWarner } from '../../../src/base/core/report.ts';
+import { processWarner } from '../../../src/core/report.ts';
 import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
 import { sqlStore } from '../../../src/entries/coordination/sql.ts';
 import { createUnlessOtherStore } from '../../../src/services/coordination/other-store.ts';
-import { mockDatabase } from '../../io/sql/mock-database.ts';
+import { mockDatabase } from '../../engines/sql/mock-database.ts';
 
 const ROW = { encoding: 'UTF8', format: 1, incarnation: '1', revision: '5' };
 

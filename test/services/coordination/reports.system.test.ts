@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { unlessAborted } from '../../../src/base/waiting/index.ts';
+import { unlessAborted } from '../../../src/core/waiting/index.ts';
 import {
   createStore,
   Election,

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
+import { EngineCalls } from '../../../src/engines/client/engine-calls.ts';
 import { unavailableError } from '../../../src/entries/coordination.ts';
-import { busyClock } from '../../support/busy-clock.ts';
-import { EngineCalls } from '../../../src/io/client/engine-calls.ts';
-import { Owners } from './owners.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { renewEarly } from '../../../src/services/coordination/session.ts';
+import { busyClock } from '../../support/busy-clock.ts';
+import { Owners } from './owners.ts';
 
 describe('a session', () => {
   it('counts its TTL from when a renewal was sent, not from when the response arrived', async () => {

@@ -7,7 +7,7 @@ import { connectConsul } from '../../../src/entries/coordination/consul.ts';
 import { connectEtcd } from '../../../src/entries/coordination/etcd.ts';
 import { readLines } from '../../../src/services/coordination/requests/fetch.ts';
 import { createTlsFetch } from '../../../src/services/coordination/requests/tls-fetch.ts';
-import { Authority } from '../../io/transport/certificates.ts';
+import { Authority } from '../../transport/certificates.ts';
 
 const authority = await Authority.create('engines');
 const tls = { ...(await authority.identity('client')), servername: 'engine' };

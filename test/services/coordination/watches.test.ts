@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { onAbort } from '../../../src/base/waiting/index.ts';
+import { onAbort } from '../../../src/core/waiting/index.ts';
 import { createStore, unavailableError, type WatchEvent } from '../../../src/entries/coordination.ts';
 import { OwnWrites } from '../../../src/services/coordination/own-writes.ts';
 import { WatchRecorder } from '../../../src/tools/testing/conformance/store-fixture.ts';

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
+import { UnconfirmedError } from '../../../src/engines/client/errors.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { UnconfirmedError } from '../../../src/io/client/errors.ts';
 import { ATTEMPT_MS, Link } from '../../../src/services/engine-client/link.ts';
 import { drive } from '../jobs/drive.ts';
 import { unavailable, never } from '../jobs/world.ts';

@@ -1,7 +1,7 @@
 import { onTestFinished, vi } from 'vitest';
+import { RedisConnections } from '../../../src/engines/redis/connections.ts';
+import { checkScriptOptions, ScriptClient } from '../../../src/engines/redis/script-client.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { RedisConnections } from '../../../src/io/redis/connections.ts';
-import { checkScriptOptions, ScriptClient } from '../../../src/io/redis/script-client.ts';
 
 /** Mocks the Redis script calls for the current test. */
 export function mockScript() {

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { PostgresClient } from '../../../src/engines/sql/postgres-client.ts';
+import { borrowConnections } from '../../../src/engines/sql/table-access.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { PostgresClient } from '../../../src/io/sql/postgres-client.ts';
-import { borrowConnections } from '../../../src/io/sql/table-access.ts';
 import { openConnections, openWithPool } from '../../../src/services/engine-client/postgres.ts';
 
 it("an engine's own pool is closed if its tables cannot be created", async () => {

@@ -3,7 +3,7 @@
  * their events to one history file.
  */
 import { appendFileSync } from 'node:fs';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import type { KillSetup } from '../../e2e/process/replicas.ts';
 import { openReplica, QUEUE, SLOT_MS } from './kill-setup.ts';

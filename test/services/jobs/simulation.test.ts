@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.ts';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { seededRandom } from '../../../src/core/random.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { Jobs, type Job, type JobEngine, type JobState, type QueueOptions } from '../../../src/entries/jobs.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';

@@ -4,7 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { Job } from '../../../src/entries/jobs.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 
 /** Extracts the guide's code files into a temporary folder. Returns a function that maps a file name to its URL. */
 async function copyRecipe(): Promise<(name: string) => URL> {

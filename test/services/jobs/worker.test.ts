@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { workOf } from '../../../src/base/waiting/work.ts';
+import { workOf } from '../../../src/core/waiting/work.ts';
 import { ClosedError } from '../../../src/entries/core.ts';
 import { FinalError, type Job, type JobEngine } from '../../../src/entries/jobs.ts';
 import { freezableClock } from './faults.ts';

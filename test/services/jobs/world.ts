@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { Jobs, type FailedJob, type JobEngine, type JobsOptions } from '../../../src/entries/jobs.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';

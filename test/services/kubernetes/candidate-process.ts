@@ -2,7 +2,7 @@
  * A candidate process that prints the start and end of each of its terms. It counts as leader at time t if
  * `requireHeld` succeeds after t.
  */
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import { connectKubernetes, LeaseElection, type KubernetesOptions } from '../../../src/entries/kubernetes.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sleep, sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleep, sleepInBackground } from '../../../src/core/waiting/index.ts';
 import type { Grant } from '../../../src/entries/coordination.ts';
 import { errorResponse } from './api-server.ts';
 import { forbidden, watch, World, type Pod } from './world.ts';

@@ -1,4 +1,4 @@
-import { sleepInBackground, waitAtMost } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground, waitAtMost } from '../../../src/core/waiting/index.ts';
 import type { LeaseObject, Method } from './api-server.ts';
 import type { Pod } from './world.ts';
 

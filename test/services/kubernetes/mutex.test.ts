@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.ts';
 import { errorResponse } from './api-server.ts';
 import { forbidden, watch, World } from './world.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.ts';
-import { sleep, sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { seededRandom } from '../../../src/core/random.ts';
+import { sleep, sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import { connectKubernetes, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.ts';
 import { budget, isThorough } from '../../support/budget.ts';

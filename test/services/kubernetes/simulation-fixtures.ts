@@ -1,4 +1,4 @@
-import { sleep, sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleep, sleepInBackground } from '../../../src/core/waiting/index.ts';
 import type { Grant } from '../../../src/entries/coordination.ts';
 import { errorResponse } from './api-server.ts';
 import { GoCandidate } from './go-candidate.ts';

@@ -1,8 +1,8 @@
-import { seededRandom } from '../../../src/base/core/random.ts';
+import { seededRandom } from '../../../src/core/random.ts';
+import type { Clock } from '../../../src/entries/core.ts';
 import { LeaseElection, LeaseMutex, type LeaseOptions } from '../../../src/entries/kubernetes.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { KubernetesClient, type ApiResponse, type ApiRequest } from '../../../src/traffic/kubernetes/client.ts';
-import type { Clock } from '../../../src/entries/core.ts';
 import { SimulatedProcess } from '../coordination/simulated-process.ts';
 import { LeaseServer, errorResponse, type FakeApiResponse, type LeaseObject, type Method } from './api-server.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { acknowledgedMarker } from '../../../src/replication/log/markers.ts';
+import { acknowledgedMarker } from '../../../src/host/log/markers.ts';
 import { restoreAcknowledged } from '../../../src/services/primary-backup/asynchronous.ts';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.ts';
 

@@ -10,10 +10,10 @@ import {
   type PrimaryBackupState,
 } from '../../../src/entries/primary-backup.ts';
 import type { FailoverCommand, FailoverMessage } from '../../../src/services/primary-backup/messages.ts';
+import { hasDefaultSeeds, namingSeed } from '../../host/seeds.ts';
+import { SMALL_LIMITS, RandomInputs } from '../../raft/random-inputs.ts';
+import { configurationEntry, configurationOf } from '../../raft/script.ts';
 import { seedsFor } from '../../support/budget.ts';
-import { hasDefaultSeeds, namingSeed } from '../../replication/seeds.ts';
-import { SMALL_LIMITS, RandomInputs } from '../../replication/raft/random-inputs.ts';
-import { configurationEntry, configurationOf } from '../../replication/raft/script.ts';
 
 type AnyInput = Input<PrimaryBackupMessage, PrimaryBackupCommand>;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { MembershipChange } from '../../../src/entries/host.ts';
 import { MAX_ENDS } from '../../../src/services/primary-backup/record.ts';
-import { membersOf } from '../../replication/raft/script.ts';
+import { membersOf } from '../../raft/script.ts';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.ts';
 import type { StoreRequest } from './simulated-store.ts';
 

@@ -4,13 +4,13 @@ import { expect, it, onTestFinished } from 'vitest';
 import { openStore } from '../../../src/entries/coordination/node.ts';
 import type { EpochRecord } from '../../../src/entries/primary-backup.ts';
 import { connect } from '../../../src/entries/state/node.ts';
-import { startEtcd } from '../../support/servers/etcd.ts';
-import { isInstalled } from '../../support/servers/installed.ts';
-import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { bundledForTests } from '../../e2e/process/bundle.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
 import { pause } from '../../e2e/process/pause.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
+import { startEtcd } from '../../support/servers/etcd.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
+import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
 import { until } from '../../support/until.ts';
 import { connectTo, KEY, tally, type ProcessSetup, type TallyStoreLocation } from './node-tally.ts';
 

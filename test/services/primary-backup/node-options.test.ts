@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import { AsyncPrimaryBackupNode, PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
-import { noopStateMachine, memoryNodeOptions } from '../../replication/log/house-scenes.ts';
+import { noopStateMachine, memoryNodeOptions } from '../../host/log/house-scenes.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 import { errorLike, KEY, startSynchronous } from './node-cluster.ts';
 import { StoreLink } from './node-store.ts';

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { Reporter } from '../../../src/base/core/report.ts';
+import { Reporter } from '../../../src/core/report.ts';
+import { memoryStore } from '../../../src/entries/coordination.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { initialState } from '../../../src/entries/primary-backup.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { RecordAccess } from '../../../src/services/primary-backup/node-store.ts';
-import { memoryStore } from '../../../src/entries/coordination.ts';
 
 const record = { epoch: 1, primary: 'a', inSync: ['a'], copies: 1, start: { term: 0, index: 0 }, ends: [] };
 

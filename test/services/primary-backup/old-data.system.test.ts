@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CLUSTER_ID_KEY } from '../../../src/replication/log/cluster-id.ts';
+import { CLUSTER_ID_KEY } from '../../../src/host/log/cluster-id.ts';
 import { errorLike, KEY, startWithStaleSurvivor, startSynchronous } from './node-cluster.ts';
 import { Cluster, HEARTBEAT, TIMEOUT } from './script.ts';
 

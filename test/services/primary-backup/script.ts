@@ -11,9 +11,9 @@ import {
   type PrimaryBackupOutput,
   type PrimaryBackupState,
 } from '../../../src/entries/primary-backup.ts';
-import type { FailoverCommand, Obstacle } from '../../../src/services/primary-backup/messages.ts';
 import type { RaftRecord } from '../../../src/entries/raft.ts';
-import { configurationEntry, configurationOf } from '../../replication/raft/script.ts';
+import type { FailoverCommand, Obstacle } from '../../../src/services/primary-backup/messages.ts';
+import { configurationEntry, configurationOf } from '../../raft/script.ts';
 import { Register, type StoreRequest } from './simulated-store.ts';
 
 /** The machine output with the given `type`. */

@@ -7,9 +7,9 @@ import {
   type KeyValueInput,
   type KeyValueOutput,
 } from '../../../src/entries/testing.ts';
-import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
-import type { Application, Host } from '../../replication/raft/raft-simulation.ts';
-import type { Request } from '../../replication/raft/request-tracker.ts';
+import type { LeaderLogOutput } from '../../../src/raft/leader-log/commands.ts';
+import type { Application, Host } from '../../raft/raft-simulation.ts';
+import type { Request } from '../../raft/request-tracker.ts';
 
 /** The part of a simulated cluster that clients use. */
 export interface Service {

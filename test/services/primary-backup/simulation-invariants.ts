@@ -2,10 +2,10 @@ import type { NodeId } from '../../../src/entries/core.ts';
 import type { EpochRecord, LostRange } from '../../../src/entries/primary-backup.ts';
 import { isEntry, type Entry } from '../../../src/entries/raft.ts';
 import { InvariantViolation } from '../../../src/entries/testing.ts';
-import { termAt } from '../../../src/replication/consensus/leader-log/log.ts';
+import { termAt } from '../../../src/raft/leader-log/log.ts';
 import { formatRecord, MAX_ENDS } from '../../../src/services/primary-backup/record.ts';
-import { RaftInvariants } from '../../replication/raft/raft-invariants.ts';
-import type { Application, Host } from '../../replication/raft/raft-simulation.ts';
+import { RaftInvariants } from '../../raft/raft-invariants.ts';
+import type { Application, Host } from '../../raft/raft-simulation.ts';
 
 /** The progress of one epoch's primary in asynchronous mode. */
 interface Epoch {

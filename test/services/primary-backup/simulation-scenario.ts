@@ -5,7 +5,7 @@ import {
   scenarioOf as logScenarioOf,
   type Scenario as LogScenario,
   type ScenarioOptions,
-} from '../../replication/raft/raft-scenario.ts';
+} from '../../raft/raft-scenario.ts';
 import type { StoreConditions } from './simulated-store.ts';
 
 /** An operator's command to one member. */

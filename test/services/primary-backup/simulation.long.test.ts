@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { hasDefaultSeeds } from '../../host/seeds.ts';
 import { seedsFor } from '../../support/budget.ts';
-import { hasDefaultSeeds } from '../../replication/seeds.ts';
 import { scenarioOf } from './simulation-scenario.ts';
 import { runScenario, type PrimaryBackupResult } from './simulation.ts';
 

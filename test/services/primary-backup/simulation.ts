@@ -1,18 +1,12 @@
 import type { NodeId } from '../../../src/entries/core.ts';
 import * as primaryBackup from '../../../src/entries/primary-backup.ts';
-import type { FailoverCommand } from '../../../src/services/primary-backup/messages.ts';
 import type { Link, TraceEvent } from '../../../src/entries/testing.ts';
-import type { LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
-import { voterIdsIn } from '../../../src/replication/consensus/leader-log/configuration.ts';
+import type { LeaderLogOutput } from '../../../src/raft/leader-log/commands.ts';
+import { voterIdsIn } from '../../../src/raft/leader-log/configuration.ts';
+import type { FailoverCommand } from '../../../src/services/primary-backup/messages.ts';
 import type { SimulatedNode } from '../../../src/tools/testing/simulation/node.ts';
-import {
-  LogCluster,
-  runCluster,
-  type Host,
-  type LogModule,
-  type RunResult,
-} from '../../replication/raft/raft-simulation.ts';
-import type { Request } from '../../replication/raft/request-tracker.ts';
+import { LogCluster, runCluster, type Host, type LogModule, type RunResult } from '../../raft/raft-simulation.ts';
+import type { Request } from '../../raft/request-tracker.ts';
 import { SimulatedStore } from './simulated-store.ts';
 import { RegisterClients } from './simulation-clients.ts';
 import { PrimaryBackupInvariants } from './simulation-invariants.ts';

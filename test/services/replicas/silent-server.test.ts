@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { registerPool } from '../../../src/io/sql/pools.ts';
+import { registerPool } from '../../../src/engines/sql/pools.ts';
 import { openRouterFixture } from './router-fixture.ts';
 
 /** The fake pools have no limit, so each can serve as its own monitor. */

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { ShardOwnership } from '../../../src/services/shards/ownership.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import type { OwnedShard } from '../../../src/entries/shards.ts';
 import { storeGroups, type GroupMember } from '../../../src/entries/stream.ts';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { Mutex } from '../../../src/entries/coordination.ts';
 import type { OwnedShard } from '../../../src/entries/shards.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { createStore, memoryStore, unavailableError } from '../../../src/entries/coordination.ts';
 import { openShards, type OwnedShard, type ShardsOptions } from '../../../src/entries/shards.ts';
 import { shardOf } from '../../../src/services/shards/layout.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.ts';
-import { sleep, sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { seededRandom } from '../../../src/core/random.ts';
+import { sleep, sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { createStore, unavailableError, type StoreEngine } from '../../../src/entries/coordination.ts';
 import { openShards, type OwnedShard, type Shards } from '../../../src/entries/shards.ts';
 import type { Session } from '../../../src/services/coordination/session.ts';

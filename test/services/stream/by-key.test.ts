@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { handleByKey } from '../../../src/services/stream/groups/by-key.ts';
 import { range } from '../jobs/world.ts';

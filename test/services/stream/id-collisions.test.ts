@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
 import type { Append, Appended, StreamEngine, StreamInfo } from '../../../src/services/stream/engine.ts';
 import { versionConflict } from '../../../src/services/stream/errors.ts';
 import { IdCollisionResolver, USER_ID_MARKER } from '../../../src/services/stream/id-collision-resolver.ts';

@@ -3,7 +3,7 @@
  * one shared history file.
  */
 import { appendFileSync } from 'node:fs';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import type { KillSetup } from '../../e2e/process/replicas.ts';
 import { GROUPS, LAYOUT, openReplica } from './kill-setup.ts';

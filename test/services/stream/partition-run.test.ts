@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { PartitionRun } from '../../../src/services/stream/groups/partition-run.ts';

@@ -1,6 +1,6 @@
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, vi } from 'vitest';
-import { workOf } from '../../../src/base/waiting/work.ts';
+import { workOf } from '../../../src/core/waiting/work.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { RetryLaterError } from '../../../src/entries/jobs.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
 import type { GroupRequest, StreamEngine } from '../../../src/entries/stream.ts';
 import { findDeadLetter } from '../../../src/services/stream/operate.ts';
 import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../src/services/stream/repair.ts';

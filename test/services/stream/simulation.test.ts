@@ -1,7 +1,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.ts';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { seededRandom } from '../../../src/core/random.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import type { StoreEngine } from '../../../src/entries/coordination.ts';
 import { sqliteDatabase } from '../../../src/entries/sql.ts';
 import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../../../src/entries/stream.ts';

@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import type { QuorateError } from '../../../src/entries/core.ts';
 import { Streams, type FailedRecord, type StreamEngine, type StreamsOptions } from '../../../src/entries/stream.ts';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished } from 'vitest';
-import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { processHolds } from '../../../src/core/waiting/process-hold.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import {
   BranchFence,

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { isQuorateError, systemClock } from '../../../src/entries/core.ts';
 import { MemoryTransactionStore, type Branch, type BranchContext } from '../../../src/entries/transaction.ts';
 

@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
 import { WebSocket } from 'ws';
-import { sendInParts } from '../../../src/io/transport/websocket/message.ts';
+import { sendInParts } from '../../../src/transport/websocket/message.ts';
 
 /** A connection used by an attack. Its methods never throw: writes after it closes are dropped. */
 export interface AttackSocket {

@@ -1,8 +1,8 @@
 import type { ConnectionOptions } from 'node:tls';
 import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { systemClock } from '../../../src/entries/core.ts';
+import { frame, helloFrame } from '../../transport/stream-bench.ts';
 import { Random } from '../fuzz/random.ts';
-import { frame, helloFrame } from '../../io/transport/stream-bench.ts';
 import { dialTcp, dialTls, dialWebSocket, type AttackSocket } from './attack-socket.ts';
 import type { TransportName } from './attacked-transport.ts';
 

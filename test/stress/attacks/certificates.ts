@@ -1,4 +1,4 @@
-import { Authority, type Identity } from '../../io/transport/certificates.ts';
+import { Authority, type Identity } from '../../transport/certificates.ts';
 import { idsOf } from './attacker.ts';
 
 /** Issues certificates for the nodes of the attacked cluster and for the attackers. */

@@ -1,7 +1,7 @@
-import { raftCodec } from '../../../src/replication/raft/message-codec.ts';
+import { raftCodec } from '../../../src/raft/message-codec.ts';
+import { frame, helloFrame } from '../../transport/stream-bench.ts';
 import { raftMessage } from '../fuzz/raft-messages.ts';
 import { anyValue } from '../fuzz/values.ts';
-import { frame, helloFrame } from '../../io/transport/stream-bench.ts';
 import { channelName, message, sleep, type Attacker } from './attacker.ts';
 import {
   repeatedly,

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { RaftNode, type RaftMessage } from '../../../src/entries/raft.ts';
-import { raftCodec } from '../../../src/replication/raft/message-codec.ts';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
-import { frame, helloFrame, StreamBench, tcp, type RawConnection } from '../../io/transport/stream-bench.ts';
-import { line, Notebook, startCluster, WatchedJournal } from '../../replication/raft/node-cluster.ts';
+import { raftCodec } from '../../../src/raft/message-codec.ts';
+import { line, Notebook, startCluster, WatchedJournal } from '../../raft/node-cluster.ts';
 import { spinUntil } from '../../support/until.ts';
+import { frame, helloFrame, StreamBench, tcp, type RawConnection } from '../../transport/stream-bench.ts';
 import { channelName } from './attacker.ts';
 
 const codec = raftCodec();

@@ -4,6 +4,7 @@ import { messagePackCodec } from '../../../src/entries/codec.ts';
 import { systemClock, type Transport } from '../../../src/entries/core.ts';
 import { openRequests } from '../../../src/entries/host.ts';
 import type { StreamTransport } from '../../../src/entries/transport/tcp.ts';
+import { spinUntil } from '../../support/until.ts';
 import {
   wrapRawSocket,
   controlFramesIn,
@@ -15,9 +16,8 @@ import {
   type RawConnection,
   type StreamKind,
   type StreamOptions,
-} from '../../io/transport/stream-bench.ts';
-import { watch } from '../../io/transport/transport-suite.ts';
-import { spinUntil } from '../../support/until.ts';
+} from '../../transport/stream-bench.ts';
+import { watch } from '../../transport/transport-suite.ts';
 
 const codec = messagePackCodec();
 const SECRET = 'a secret of more than sixteen bytes';

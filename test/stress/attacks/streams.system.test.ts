@@ -1,7 +1,7 @@
 import { isThorough } from '../../support/budget.ts';
-import { Authority } from '../../io/transport/certificates.ts';
-import { tcp, tls } from '../../io/transport/stream-bench.ts';
-import { ws, wss } from '../../io/transport/websocket-kinds.ts';
+import { Authority } from '../../transport/certificates.ts';
+import { tcp, tls } from '../../transport/stream-bench.ts';
+import { ws, wss } from '../../transport/websocket-kinds.ts';
 import { attackSuite } from './stream-attacks.ts';
 
 const authority = await Authority.create('an authority');

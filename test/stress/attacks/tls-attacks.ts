@@ -1,4 +1,4 @@
-import { helloFrame } from '../../io/transport/stream-bench.ts';
+import { helloFrame } from '../../transport/stream-bench.ts';
 import type { Attacker } from './attacker.ts';
 import {
   repeatedly,

@@ -11,7 +11,7 @@ import {
   type LockOptions,
   type StoreEngine,
 } from 'quorate/coordination';
-import { unlessAborted } from '../../../src/base/waiting/index.ts';
+import { unlessAborted } from '../../../src/core/waiting/index.ts';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
 import { clientOf } from '../../services/coordination/owners.ts';
 import { Traffic } from '../traffic/harness.ts';

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { JournalRecord } from '../../../src/entries/core.ts';
 import { openFileJournal, type FileJournal } from '../../../src/entries/storage/file.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { newMetadata, readMetadata, writeMetadata } from '../../../src/io/storage/file/metadata.ts';
+import { newMetadata, readMetadata, writeMetadata } from '../../../src/storage/file/metadata.ts';
 import { DIRECTORY, MemoryFiles } from './memory-files.ts';
 
 export const SEGMENT = 'segment-0000000000000000';

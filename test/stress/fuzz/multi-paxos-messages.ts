@@ -1,7 +1,7 @@
 import type { Member, Membership } from '../../../src/entries/host.ts';
-import { compareBallots, type Ballot } from '../../../src/replication/paxos/ballot.ts';
-import type { LogEntry, Vote } from '../../../src/replication/paxos/multi-paxos/entry.ts';
-import type { MultiPaxosMessage } from '../../../src/replication/paxos/multi-paxos/messages.ts';
+import { compareBallots, type Ballot } from '../../../src/paxos/ballot.ts';
+import type { LogEntry, Vote } from '../../../src/paxos/multi-paxos/entry.ts';
+import type { MultiPaxosMessage } from '../../../src/paxos/multi-paxos/messages.ts';
 import type { Random } from './random.ts';
 
 /** Generates a valid Multi-Paxos message. Ballots and indexes are sometimes small, so that they collide. */

@@ -1,4 +1,4 @@
-import { nextUint32 } from '../../../src/base/core/random.ts';
+import { nextUint32 } from '../../../src/core/random.ts';
 import { seedRandom, type RandomState } from '../../../src/entries/core.ts';
 
 /** A seeded random generator for fuzzing, so that an input depends only on the seed and its index. */

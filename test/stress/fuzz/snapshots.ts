@@ -1,4 +1,4 @@
-import type { HeaderCodec } from '../../../src/replication/log/snapshot-header.ts';
+import type { HeaderCodec } from '../../../src/host/log/snapshot-header.ts';
 import { concatenate } from './mutate.ts';
 import { assertRefusal, tryDecode, ensure, ensureSame, type Verdict } from './target.ts';
 

@@ -1,5 +1,5 @@
 import type { ZabMessage } from '../../../src/entries/zab.ts';
-import type { LeaderLogMessage } from '../../../src/replication/consensus/leader-log/messages.ts';
+import type { LeaderLogMessage } from '../../../src/raft/leader-log/messages.ts';
 import { raftMessage } from './raft-messages.ts';
 import type { Random } from './random.ts';
 

@@ -3,7 +3,7 @@ import { JournalError } from 'quorate/storage/file';
 import { MemoryJournal } from 'quorate/storage/memory';
 import type { CustomTransport } from 'quorate/transport/custom';
 import { describe, expect, vi } from 'vitest';
-import { snapshotAtOnce } from '../../../src/replication/log/node-internals.ts';
+import { snapshotAtOnce } from '../../../src/host/log/node-internals.ts';
 import { StressNetwork } from '../network.ts';
 import type { LogCluster, Setup } from './cluster.ts';
 import { NODES, type Subject } from './subjects.ts';

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../src/entries/core.ts';
-import type { LeaderLogCommand, LeaderLogOutput } from '../../../src/replication/consensus/leader-log/commands.ts';
-import { configurationOf } from '../../../src/replication/consensus/leader-log/configuration.ts';
-import type { Entry } from '../../../src/replication/consensus/leader-log/entry.ts';
-import type { LeaderLogState } from '../../../src/replication/consensus/leader-log/state.ts';
+import type { LeaderLogCommand, LeaderLogOutput } from '../../../src/raft/leader-log/commands.ts';
+import { configurationOf } from '../../../src/raft/leader-log/configuration.ts';
+import type { Entry } from '../../../src/raft/leader-log/entry.ts';
+import type { LeaderLogState } from '../../../src/raft/leader-log/state.ts';
 import { normalizeWindow } from './send-window.ts';
 
 /* Helpers shared by the models of all protocols built on `consensus/leader-log`. */

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../src/entries/core.ts';
-import { compareBallots } from '../../../src/replication/paxos/ballot.ts';
-import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
 import type * as Paxos from '../../../src/entries/paxos/core.ts';
 import * as paxosModule from '../../../src/entries/paxos/core.ts';
+import { always, sometimes, type MachineModel, type NetworkModel } from '../../../src/entries/testing.ts';
+import { compareBallots } from '../../../src/paxos/ballot.ts';
 
 /** The module under test: the sources, or a copy with a bug planted in it. */
 export type ExploredPaxos = Pick<typeof Paxos, 'createPaxos' | 'createFastPaxos' | 'initialPaxosState' | 'replayPaxos'>;

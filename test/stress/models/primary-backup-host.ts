@@ -1,7 +1,7 @@
 import { NOTHING, seedRandom, type Effects, type Input, type Machine, type NodeId } from '../../../src/entries/core.ts';
 import type * as PrimaryBackup from '../../../src/entries/primary-backup.ts';
+import type { Entry, LeaderLogRecord } from '../../../src/raft/leader-log/entry.ts';
 import type { Office } from '../../../src/services/primary-backup/state.ts';
-import type { Entry, LeaderLogRecord } from '../../../src/replication/consensus/leader-log/entry.ts';
 import { normalize } from './leader-log.ts';
 import { STORE, type StoreAnswer, type StoreRequest } from './record-store.ts';
 

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../src/entries/core.ts';
 import type { LostRange, PrimaryBackupState } from '../../../src/entries/primary-backup.ts';
 import type { MachinesState } from '../../../src/entries/testing.ts';
-import type { Entry } from '../../../src/replication/consensus/leader-log/entry.ts';
-import { termAt } from '../../../src/replication/consensus/leader-log/log.ts';
+import type { Entry } from '../../../src/raft/leader-log/entry.ts';
+import { termAt } from '../../../src/raft/leader-log/log.ts';
 import { FIRST_TERM } from './leader-log.ts';
 import type { Allowance, HostMessage, HostOutput, HostState } from './primary-backup-host.ts';
 import { STORE, type StoreState } from './record-store.ts';

@@ -1,4 +1,4 @@
-import { newWindow, type SendWindow } from '../../../src/replication/consensus/send-window.ts';
+import { newWindow, type SendWindow } from '../../../src/host/consensus/send-window.ts';
 
 /**
  * Resets a window's times and estimates, which would make the state space infinite. Each timeout is then due as soon as

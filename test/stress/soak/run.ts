@@ -1,5 +1,5 @@
-import { seededRandom } from '../../../src/base/core/random.ts';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { seededRandom } from '../../../src/core/random.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import { pause as freeze } from '../../e2e/process/pause.ts';
 import { finalStateAnomalies } from './check.ts';

@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { shopState, startShop } from '../../../examples/shop/shop.ts';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import { createApp } from '../../../src/services/app/create-app.ts';
 import { openAppReplica } from '../../../src/services/app/embedded/member.ts';

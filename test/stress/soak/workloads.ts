@@ -1,4 +1,4 @@
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { Mutex, Tasks, type CoordinationStore } from '../../../src/entries/coordination.ts';
 import { openStoreReplicaOn } from '../../../src/entries/coordination/embedded.ts';
 import { connectStore } from '../../../src/entries/coordination/node.ts';

@@ -1,7 +1,7 @@
 /** Simulated servers and a load generator, which measure the useful work of balancers and policies in virtual time. */
 import { seededRandom, type Cancel } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
-import { EventQueue } from '../../../src/base/collections/event-queue.ts';
+import { EventQueue } from '../../../src/core/collections/event-queue.ts';
 
 /** The call durations over which scenarios run, in milliseconds. */
 export const CALL_DURATIONS = [1, 100, 30_000];

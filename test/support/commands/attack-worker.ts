@@ -2,10 +2,10 @@
  * A process that runs all attacks at once. The parent first sends an `AttackSetup`; each later message requests the
  * connection counts.
  */
+import type { TransportName } from '../../stress/attacks/attacked-transport.ts';
 import { Attacker } from '../../stress/attacks/attacker.ts';
 import { attacksOn } from '../../stress/attacks/attacks.ts';
-import type { Identity } from '../../io/transport/certificates.ts';
-import type { TransportName } from '../../stress/attacks/attacked-transport.ts';
+import type { Identity } from '../../transport/certificates.ts';
 
 /** The test server to attack, and the certificates to use. */
 export interface AttackSetup {

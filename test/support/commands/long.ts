@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { statSync } from 'node:fs';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { sum } from '../../../src/base/core/arithmetic.ts';
+import { sum } from '../../../src/core/arithmetic.ts';
 import { parseSeed } from '../budget.ts';
 import { continueRun, loadRun, stepsOf, type LongRun } from './long-run.ts';
 import { commandOf, LONG_SCRIPTS, longSteps, type LongStep } from './long-steps.ts';

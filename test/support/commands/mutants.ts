@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { Command } from 'commander';
-import { parseShard, type Shard } from './shard.ts';
 import { allMutants, mutantsIn } from '../all-mutants.ts';
 import { copyProject, plantIn, type Mutant } from '../mutants.ts';
+import { parseShard, type Shard } from './shard.ts';
 import { SuiteRunner } from './suite-runner.ts';
 
 /** A suite counts as hung after three times its normal duration plus this margin. A hang counts as finding the bug. */
@@ -18,7 +18,7 @@ function parse(): { groups: [string, readonly Mutant[]][]; json: boolean } {
   const program = new Command('npm run mutants --')
     .description('Plants known bugs in copies of the sources, one at a time, and requires that a named suite fails.')
     .argument('[primitives...]', `some of: ${names}; by default all`)
-    .option('--folder <path>', 'only the bugs in this folder of src, such as io/storage')
+    .option('--folder <path>', 'only the bugs in this folder of src, such as storage')
     .option('--name <texts...>', 'only the bugs whose names contain one of these texts')
     .option('--shard <part>', 'only the bugs of one part of the suites, such as 2/8', parseShard)
     .option('--json', 'print one JSON object a line', false)

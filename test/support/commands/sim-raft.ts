@@ -1,6 +1,6 @@
-import type { Scenario } from '../../replication/raft/raft-scenario.ts';
-import type { LogModule } from '../../replication/raft/raft-simulation.ts';
-import { shrinkScenario } from '../../replication/raft/shrink-scenario.ts';
+import type { Scenario } from '../../raft/raft-scenario.ts';
+import type { LogModule } from '../../raft/raft-simulation.ts';
+import { shrinkScenario } from '../../raft/shrink-scenario.ts';
 
 /** Shrinks a failing Raft or Zab scenario, and describes the result and the events before the failure. */
 export function explainScenario(whole: Scenario, protocol: LogModule): string {

@@ -1,9 +1,9 @@
 import * as raft from '../../../src/entries/raft.ts';
-import { simulateMultiPaxos } from '../../replication/paxos/multi-paxos/simulation.ts';
-import { simulateRegisters } from '../../replication/paxos/register/register-simulation.ts';
-import { simulateFastPaxos, simulatePaxos } from '../../replication/paxos/single-decree/simulation.ts';
-import { scenarioOf } from '../../replication/raft/raft-scenario.ts';
-import { runScenario } from '../../replication/raft/raft-simulation.ts';
+import { simulateMultiPaxos } from '../../paxos/multi-paxos/simulation.ts';
+import { simulateRegisters } from '../../paxos/register/register-simulation.ts';
+import { simulateFastPaxos, simulatePaxos } from '../../paxos/single-decree/simulation.ts';
+import { scenarioOf } from '../../raft/raft-scenario.ts';
+import { runScenario } from '../../raft/raft-simulation.ts';
 import { zabRunOf } from '../../replication/zab/scenario.ts';
 import { scenarioOf as primaryBackupScenarioOf } from '../../services/primary-backup/simulation-scenario.ts';
 import { runScenario as runPrimaryBackup } from '../../services/primary-backup/simulation.ts';
@@ -49,7 +49,7 @@ export interface SimulatedProtocol {
 /** The protocols by name: one entry is all that `npm run sim -- NAME` needs. */
 export const simulations: Readonly<Record<string, SimulatedProtocol>> = {
   raft: {
-    folder: 'replication/raft',
+    folder: 'raft',
     run: (run) => runScenario(scenarioOf(run), raft),
     explain: (run) => explainScenario(scenarioOf(run), raft),
   },
@@ -59,9 +59,9 @@ export const simulations: Readonly<Record<string, SimulatedProtocol>> = {
     explain: (run) => explainScenario(...zabRunOf(run)),
   },
   'primary-backup': { folder: 'services/primary-backup', run: (run) => runPrimaryBackup(primaryBackupScenarioOf(run)) },
-  paxos: { folder: 'replication/paxos/single-decree', run: simulatePaxos },
-  'fast-paxos': { folder: 'replication/paxos/single-decree', run: simulateFastPaxos },
-  'multi-paxos': { folder: 'replication/paxos/multi-paxos', run: (run) => simulateMultiPaxos(run) },
-  registers: { folder: 'replication/paxos/register', run: simulateRegisters },
+  paxos: { folder: 'paxos/single-decree', run: simulatePaxos },
+  'fast-paxos': { folder: 'paxos/single-decree', run: simulateFastPaxos },
+  'multi-paxos': { folder: 'paxos/multi-paxos', run: (run) => simulateMultiPaxos(run) },
+  registers: { folder: 'paxos/register', run: simulateRegisters },
   'paxos-commit': { folder: 'services/transaction/paxos-commit', run: simulatePaxosCommit },
 };

@@ -1,7 +1,7 @@
 /* A member or client process of a soak test. It exits with its parent, or on any unexpected error. */
 import { dirname } from 'node:path';
-import { seededRandom, streamOf } from '../../../src/base/core/random.ts';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { seededRandom, streamOf } from '../../../src/core/random.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';

@@ -37,10 +37,10 @@ const driver = (spec: string, name: string) => (folder: string) => {
 };
 
 const APP = 'test/services/app/servers.';
-const SQLITE = ['io/sql/sqlite-drivers.'];
+const SQLITE = ['engines/sql/sqlite-drivers.'];
 const conformance = (engine: string) =>
   ['jobs', 'stream', 'coordination'].map((part) => `${part}/${engine}/conformance.`);
-const SQL = [...conformance('sql'), 'io/sql/on-servers.', 'transaction/on-servers.'];
+const SQL = [...conformance('sql'), 'engines/sql/on-servers.', 'transaction/on-servers.'];
 const REDIS = [...conformance('redis'), 'redis/redis.system.', APP];
 
 const NATS = [...testFiles('test/services/coordination/nats'), ...testFiles('test/services/stream/nats')].filter(

@@ -1,7 +1,7 @@
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Authority } from '../../io/transport/certificates.ts';
+import { Authority } from '../../transport/certificates.ts';
 
 /** Creates a certificate for an IP address, shared by servers and clients, and writes it to files. */
 export async function writeTlsFiles(address = '127.0.0.1') {

@@ -1,8 +1,8 @@
 import { expect, onTestFinished, vi } from 'vitest';
 import { openApp, type App } from '../../../src/entries/app.ts';
 import { IdBlocks, Mutex } from '../../../src/entries/coordination.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { quorate } from './in-process.ts';
 
 /** Runs a command line with `QUORATE_URL`. */

@@ -4,8 +4,8 @@ import { openApp } from '../../../src/entries/app.ts';
 import { resolveEngineLocation } from '../../../src/tools/cli/engines.ts';
 import { findGroup } from '../../../src/tools/cli/store/groups.ts';
 import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { memberUrl, runAt } from './app-cases.ts';
 import { latestSighupHandler } from './in-process.ts';
 

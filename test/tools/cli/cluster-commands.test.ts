@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
-import { openRequests } from '../../../src/io/requests/request.ts';
-import { LeaderRoute } from '../../../src/replication/sessions/leader-route.ts';
+import { openRequests } from '../../../src/host/requests/request.ts';
+import { LeaderRoute } from '../../../src/host/sessions/leader-route.ts';
 import { GROUPS_CHANNEL } from '../../../src/replication/state/cluster/groups.ts';
 import { quorate } from './in-process.ts';
 

@@ -4,10 +4,10 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { systemClock } from '../../../src/entries/core.ts';
-import { RaftNode } from '../../../src/replication/raft/node.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
-import { Authority } from '../../io/transport/certificates.ts';
+import { RaftNode } from '../../../src/raft/node.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
+import { Authority } from '../../transport/certificates.ts';
 import { bearer, TOKEN } from '../inspect/ask.ts';
 import { latestSighupHandler, quorate, start } from './in-process.ts';
 

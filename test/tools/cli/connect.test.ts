@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { withEngine, type EngineLocation } from '../../../src/tools/cli/engines.ts';
 import { natsOptions, parseEngineUrl } from '../../../src/tools/cli/store/connect.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 
 async function fileWith(text: string): Promise<string> {
   const path = join(await temporaryDirectory(), 'file');

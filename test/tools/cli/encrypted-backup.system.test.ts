@@ -6,8 +6,8 @@ import { defineState, map } from '../../../src/entries/state.ts';
 import { openMember } from '../../../src/entries/state/node.ts';
 import { readKeyFile } from '../../../src/entries/storage/encrypted.ts';
 import { runCommand } from '../../../src/tools/cli/run.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { quorate } from './in-process.ts';
 
 describe('the backup of an encrypted journal', () => {

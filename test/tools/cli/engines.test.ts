@@ -2,9 +2,9 @@ import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it, vi } from 'vitest';
 import { withEngine } from '../../../src/tools/cli/engines.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { findSchemaWithTable } from '../../../src/tools/cli/transactions/load.ts';
 import { scriptedDatabase } from '../../services/transaction/scripted-database.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 
 it('`withEngine` requires the tables for the prefix, and always closes the engine', async () => {
   const path = join(await temporaryDirectory(), 'shop.db');

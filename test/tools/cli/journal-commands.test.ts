@@ -6,8 +6,8 @@ import { openFileJournal } from '../../../src/entries/storage/file.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { parseCommand } from '../../../src/tools/cli/arguments.ts';
 import { runCommand } from '../../../src/tools/cli/run.ts';
-import { entry, source } from '../../io/storage/records.ts';
-import { journalOptions, temporaryDirectory, withJournal } from '../../io/storage/temporary-journal.ts';
+import { entry, source } from '../../storage/records.ts';
+import { journalOptions, temporaryDirectory, withJournal } from '../../storage/temporary-journal.ts';
 
 /** Runs a command in this process. */
 async function quorate(...args: readonly string[]): Promise<{ code: number; out: string; error: string }> {

@@ -8,21 +8,16 @@ import {
   openFileJournal,
   type FileLayer,
 } from '../../../src/entries/storage/file.ts';
-import { EncryptedJournal } from '../../../src/io/storage/encrypted/encrypted-journal.ts';
-import { backUp } from '../../../src/io/storage/file/backup.ts';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
-import { withHeader } from '../../../src/replication/consensus/leader-log/checkpoints.ts';
-import { encodeRecords } from '../../../src/replication/consensus/leader-log/record-codec.ts';
+import { withHeader } from '../../../src/raft/leader-log/checkpoints.ts';
+import { encodeRecords } from '../../../src/raft/leader-log/record-codec.ts';
+import { EncryptedJournal } from '../../../src/storage/encrypted/encrypted-journal.ts';
+import { backUp } from '../../../src/storage/file/backup.ts';
+import { nodeFileLayer } from '../../../src/storage/file/node-file-layer.ts';
 import type { RestoreCommand } from '../../../src/tools/cli/arguments.ts';
 import { runJournalCommand } from '../../../src/tools/cli/journal.ts';
 import { runCommand } from '../../../src/tools/cli/run.ts';
-import { faultyLayer, trackingLayer, systemError } from '../../io/storage/faulty-layer.ts';
-import {
-  journalOptions,
-  nonPrivateFilesIn,
-  temporaryDirectory,
-  withJournal,
-} from '../../io/storage/temporary-journal.ts';
+import { faultyLayer, trackingLayer, systemError } from '../../storage/faulty-layer.ts';
+import { journalOptions, nonPrivateFilesIn, temporaryDirectory, withJournal } from '../../storage/temporary-journal.ts';
 import { latestSighupHandler, start } from './in-process.ts';
 
 async function quorate(...args: readonly string[]): Promise<string[]> {

@@ -1,11 +1,11 @@
 import { readdir } from 'node:fs/promises';
 import { expect, it, onTestFinished } from 'vitest';
+import { availableDialects, startDatabase } from '../../services/transaction/databases.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { budget } from '../../support/budget.ts';
 import { isInstalled } from '../../support/servers/installed.ts';
 import { administer, postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
 import { startRedis } from '../../support/servers/redis.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
-import { availableDialects, startDatabase } from '../../services/transaction/databases.ts';
 import { expectMove, expectUnfinishedJobsMove, memberUrl, runAt } from './app-cases.ts';
 
 const dialects = budget(

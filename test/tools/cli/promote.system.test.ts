@@ -6,8 +6,8 @@ import { RaftNode } from '../../../src/entries/raft.ts';
 import { defineState } from '../../../src/entries/state.ts';
 import { openMemberOn } from '../../../src/entries/state/node.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { quorate } from './in-process.ts';
 
 type OpenNode = Parameters<typeof openMemberOn>[1];

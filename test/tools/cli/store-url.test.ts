@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { connectTo, parseEngineUrl } from '../../../src/tools/cli/store/connect.ts';
 import { driverUrl, readStoreUrl } from '../../../src/services/app/node/url.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
+import { connectTo, parseEngineUrl } from '../../../src/tools/cli/store/connect.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
 import { serve } from '../inspect/serve.ts';
 
 async function fileWith(text: string): Promise<string> {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { missingPackageError } from '../../../src/base/core/optional-package.ts';
+import { missingPackageError } from '../../../src/core/optional-package.ts';
 import { openMember } from '../../../src/entries/state/node.ts';
 import {
   replicatedTransactions,
@@ -12,8 +12,8 @@ import {
   transactionState,
   TransactionTable,
 } from '../../../src/entries/transaction.ts';
-import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.ts';
 import { openWithFirstDriver } from '../../../src/services/app/node/databases.ts';
+import { parseTransactionCommand } from '../../../src/tools/cli/transactions/arguments.ts';
 import { CLI_POOL_SETTINGS } from '../../../src/tools/cli/transactions/load.ts';
 import { historyText, outcomeText } from '../../../src/tools/cli/transactions/text.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';

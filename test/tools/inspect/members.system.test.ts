@@ -111,7 +111,7 @@ it('reports the package version of each member', async () => {
   const [view] = (await cluster.settled(ask(inspections.get('a')!, '/cluster'))).json as ClusterView[];
   expect(
     view!.members.map((member) => member.version),
-    'see src/base/core/version.ts',
+    'see src/core/version.ts',
   ).toEqual([version, version, version]);
 });
 

@@ -1,11 +1,11 @@
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { VERSION } from '../../../src/core/version.ts';
 import { inspect, type InspectOptions } from '../../../src/entries/inspect.ts';
 import { openInspection, type OpenInspection } from '../../../src/entries/inspect/node.ts';
 import { defineState, map, openReplica, type Replica } from '../../../src/entries/state.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { VERSION } from '../../../src/base/core/version.ts';
 import { isThorough } from '../../support/budget.ts';
 import { findProgram, isInstalled } from '../../support/servers/installed.ts';
 import { QueuesFixture, stalledQueues } from '../queues.ts';

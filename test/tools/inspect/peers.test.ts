@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { inspect, type ClusterView, type Part } from '../../../src/entries/inspect.ts';
-import { MemoryNetwork } from '../../../src/io/transport/memory.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { Peers, type PeerRequest } from '../../../src/tools/inspect/peers.ts';
+import { MemoryNetwork } from '../../../src/transport/memory.ts';
 import { ask, bearer, TOKEN } from './ask.ts';
 
 const POST = { method: 'POST', headers: { ...bearer, 'content-type': 'application/json' } };

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { inspect } from 'quorate/inspect';
 import { FinalError, saga } from 'quorate/transaction';
-import { INTERNALS } from '../../../src/base/core/copies.ts';
+import { INTERNALS } from '../../../src/core/copies.ts';
 import { partsOf } from '../../../src/services/app/create-app.ts';
 import { QueuesFixture } from '../queues.ts';
 import { ask } from './ask.ts';

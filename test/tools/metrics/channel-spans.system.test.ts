@@ -6,8 +6,8 @@ import { MultiPaxosNode, type MultiPaxosNodeOptions } from '../../../src/entries
 import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.ts';
 import { defineState, map, type StateClient } from '../../../src/entries/state.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { line, startLogCluster } from '../../replication/log/log-cluster.ts';
-import { startCluster } from '../../replication/raft/node-cluster.ts';
+import { line, startLogCluster } from '../../host/log/log-cluster.ts';
+import { startCluster } from '../../raft/node-cluster.ts';
 import { StateCluster } from '../../replication/state/cluster.ts';
 import { StoreCluster } from '../../services/coordination/embedded/store-cluster.ts';
 import { Traces } from './real-opentelemetry.ts';

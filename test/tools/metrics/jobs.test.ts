@@ -1,6 +1,6 @@
 import * as api from '@opentelemetry/api';
 import { describe, expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { QuorateError } from '../../../src/entries/core.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
 import { jobMetrics, Metrics, workerMetrics, type CountingOptions } from '../../../src/entries/metrics.ts';

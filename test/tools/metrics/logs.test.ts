@@ -2,12 +2,12 @@ import { EventEmitter } from 'node:events';
 import { Writable } from 'node:stream';
 import { Console } from 'node:console';
 import { describe, expect, it, vi } from 'vitest';
+import { pinoLog, winstonLog } from '../../../src/core/log.ts';
 import { Heartbeats } from '../../../src/entries/detector/heartbeats.ts';
+import { consoleLog, countLines, logEvents, logMetrics, Metrics } from '../../../src/entries/metrics.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { groupOf } from '../../replication/membership/members.ts';
-import { consoleLog, countLines, logEvents, logMetrics, Metrics } from '../../../src/entries/metrics.ts';
-import { pinoLog, winstonLog } from '../../../src/base/core/log.ts';
 import { StoreCluster } from '../../services/coordination/embedded/store-cluster.ts';
 
 /** Creates stub functions that record their name and arguments in `calls`. */

@@ -14,9 +14,9 @@ import {
   storeMetrics,
   transportMetrics,
 } from '../../../src/entries/metrics.ts';
-import { isInstalled } from '../../support/servers/installed.ts';
-import { temporaryDirectory } from '../../io/storage/temporary-journal.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
+import { temporaryDirectory } from '../../storage/temporary-journal.ts';
+import { isInstalled } from '../../support/servers/installed.ts';
 import { ALERTS, queries } from './operations.ts';
 import { promtool } from './promtool.ts';
 

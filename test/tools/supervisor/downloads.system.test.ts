@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { AgentClient } from '../../../src/entries/supervisor.ts';
-import { nodeFileLayer } from '../../../src/io/storage/file/node-file-layer.ts';
+import { nodeFileLayer } from '../../../src/storage/file/node-file-layer.ts';
 import { download } from '../../../src/tools/supervisor/agent/archive.ts';
 import { checkDeploy } from '../../../src/tools/supervisor/agent/source.ts';
 import { Agents } from './agents.ts';

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from '../../../src/base/core/system.ts';
+import { systemClock } from '../../../src/core/system.ts';
 import { checkPrograms, type ProgramOptions } from '../../../src/tools/supervisor/agent/options.ts';
 import { SupervisedProgram } from '../../../src/tools/supervisor/agent/supervised-program.ts';
 import { resolveClaim, launch, NOT_CLAIMED } from '../../../src/tools/supervisor/run/launch.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from 'quorate/core';
 import { Cache, Lru, Sieve, WTinyLfu } from 'quorate/cache';
 import { VirtualClock } from 'quorate/testing';
-import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { processHolds } from '../../../src/core/waiting/process-hold.ts';
 import { seedsFor } from '../../support/budget.ts';
 import { setUp } from './set-up.ts';
 

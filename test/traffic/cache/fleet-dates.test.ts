@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { MalformedError } from '../../../src/base/core/errors.ts';
-import { packTypes, unpackTypes } from '../../../src/base/codec/value-types.ts';
+import { packTypes, unpackTypes } from '../../../src/core/codec/value-types.ts';
+import { MalformedError } from '../../../src/core/errors.ts';
 
 it('packed dates are restored beside nulls, and in an object that occurs twice', () => {
   const row = { at: new Date(5), deletedAt: null, name: '5' };

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { OverloadedError, QuorateError, TimeoutError } from '../../../src/base/core/errors.ts';
+import { OverloadedError, QuorateError, TimeoutError } from '../../../src/core/errors.ts';
 import { Invalidator } from '../../../src/traffic/cache/fleet/invalidator.ts';
 
 function open() {

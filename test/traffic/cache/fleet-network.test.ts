@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { FleetCache, type FleetCacheOptions } from 'quorate/cache/fleet';
 import { openRequests } from 'quorate/host';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
-import { networkOf } from '../../e2e/lifecycle/network.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { INITIAL, World } from '../../e2e/lifecycle/deployment.ts';
+import { networkOf } from '../../e2e/lifecycle/network.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 import { Scene } from '../rpc/scene.ts';
 import { keyOwnedBy } from './fleet-fixtures.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { openRequests } from 'quorate/host';
-import { uncaughtDuring } from '../../replication/raft/node-cluster.ts';
+import { uncaughtDuring } from '../../raft/node-cluster.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 import { ids, keyOwnedBy, setUp } from './fleet-fixtures.ts';
 

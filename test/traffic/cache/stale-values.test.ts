@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Cache } from 'quorate/cache';
-import { resetWarnings } from '../../../src/base/core/report.ts';
+import { resetWarnings } from '../../../src/core/report.ts';
 import { ids, keyOwnedBy, setUp } from './fleet-fixtures.ts';
 import { setUp as setUpCache } from './set-up.ts';
 

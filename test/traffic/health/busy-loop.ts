@@ -1,4 +1,4 @@
-import { EventQueue } from '../../../src/base/collections/event-queue.ts';
+import { EventQueue } from '../../../src/core/collections/event-queue.ts';
 import { type Cancel, type Clock } from '../../../src/entries/core.ts';
 
 /** Simulates a blocked event loop: time passes, overdue timers fire, and only then is pending I/O handled. */

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { ClosedError, InvalidOptionError, OverloadedError, seededRandom, TimeoutError } from 'quorate/core';
 import { HealthChecks, type HealthChecksOptions } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
-import { CountingClock } from '../../io/driver/counting-clock.ts';
+import { CountingClock } from '../../host/driver/counting-clock.ts';
 import { BusyLoop } from './busy-loop.ts';
 
 /** Runs `HealthChecks` with scripted results, and records check times and health changes. */

@@ -4,7 +4,7 @@ import { Heartbeats } from 'quorate/detector/heartbeats';
 import { heartbeatHealth } from 'quorate/health';
 import { VirtualClock } from 'quorate/testing';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { gpidOf } from '../detector/heartbeats/any-message.ts';
+import { gpidOf } from '../../detector/heartbeats/any-message.ts';
 
 /** A monitor `a` and processes that it watches, on virtual time. */
 class Processes {

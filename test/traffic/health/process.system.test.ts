@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { expectExit } from '../../io/transport/expect-exit.ts';
+import { expectExit } from '../../transport/expect-exit.ts';
 
 it('a rolling restart keeps the process alive until it finishes', async () => {
   const program = `

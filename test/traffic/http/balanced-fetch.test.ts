@@ -11,7 +11,7 @@ import { RetryBudget } from 'quorate/balancer/layers';
 import { seededRandom } from 'quorate/core';
 import { VirtualClock } from 'quorate/testing';
 import { ConsistentHashing, headerKey } from 'quorate/balancer';
-import { Authority } from '../../io/transport/certificates.ts';
+import { Authority } from '../../transport/certificates.ts';
 import { SmallServer } from '../health/node/small-server.ts';
 import { connectionError, fakeFetch, refused, reset, type Reply, type FakeFetchRequest } from './fake-fetch.ts';
 import { ProxyFixture } from './proxy-fixture.ts';

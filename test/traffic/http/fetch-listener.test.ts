@@ -7,9 +7,9 @@ import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { fetchListener, type FetchHandler } from '../../../src/entries/http/node.ts';
 import { Upload } from '../../../src/traffic/http/node/upload.ts';
-import { Authority } from '../../io/transport/certificates.ts';
-import { answerTo, listen, send, serveListener } from './serve-listener.ts';
+import { Authority } from '../../transport/certificates.ts';
 import { serve } from './fetch-listener-fixtures.ts';
+import { answerTo, listen, send, serveListener } from './serve-listener.ts';
 
 const echoUrl: FetchHandler = ({ url }) => new Response(url);
 

@@ -6,9 +6,9 @@ import { expect, it } from 'vitest';
 import { GracefulServer } from '../../../src/entries/http/node.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { QUIET_MS } from '../../../src/traffic/http/node/graceful-server.ts';
-import { Authority } from '../../io/transport/certificates.ts';
-import { listen } from './serve-listener.ts';
+import { Authority } from '../../transport/certificates.ts';
 import { start } from './graceful-server-fixtures.ts';
+import { listen } from './serve-listener.ts';
 
 it('graceful shutdown lets a slow client receive all of a large response', async () => {
   const { web, ask, clock } = await start();

@@ -2,9 +2,9 @@ import { expect, it, vi } from 'vitest';
 import { RoundRobin } from 'quorate/balancer';
 import { retrying } from 'quorate/balancer/layers';
 import { balancedFetch } from 'quorate/http';
-import { wasNotSent, wasNotSentTo } from '../../../src/base/core/error-meaning.ts';
-import { withUnknownOutcome } from '../../../src/base/core/outcome.ts';
-import { resetWarnings } from '../../../src/base/core/report.ts';
+import { wasNotSent, wasNotSentTo } from '../../../src/core/error-meaning.ts';
+import { withUnknownOutcome } from '../../../src/core/outcome.ts';
+import { resetWarnings } from '../../../src/core/report.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 
 const failure = (fields: object): Error =>

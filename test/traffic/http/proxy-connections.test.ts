@@ -6,8 +6,8 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { ReverseProxyOptions } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
 import { spinUntil } from '../../support/until.ts';
+import { Authority } from '../../transport/certificates.ts';
 import { freePort, SmallServer } from '../health/node/small-server.ts';
-import { Authority } from '../../io/transport/certificates.ts';
 import { answerTo, headOf, useMiddleware, ProxyFixture, serveRaw } from './proxy-fixture.ts';
 
 const mirror: RequestListener = (request, response) => void request.pipe(response);

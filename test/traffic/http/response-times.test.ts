@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { SmoothMember } from '../../../src/balancer/nginx-least-connections.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
-import { SmoothMember } from '../../../src/traffic/balancer/nginx-least-connections.ts';
 import { ResponseTimes } from '../../../src/traffic/http/response-times.ts';
 
 /** A server that has answered one request after `callMs`, and has another in flight. */

@@ -7,10 +7,10 @@ import { WebSocket, WebSocketServer } from 'ws';
 import { RetryBudget } from 'quorate/balancer/layers';
 import { reverseProxy, type ErrorPage, type ProxyFailure, type ReverseProxyOptions } from 'quorate/http/node';
 import { VirtualClock } from 'quorate/testing';
-import { catchWarnings } from '../../support/warnings.ts';
-import { freePort, SmallServer } from '../health/node/small-server.ts';
-import { Authority } from '../../io/transport/certificates.ts';
 import { budget } from '../../support/budget.ts';
+import { catchWarnings } from '../../support/warnings.ts';
+import { Authority } from '../../transport/certificates.ts';
+import { freePort, SmallServer } from '../health/node/small-server.ts';
 import { answerTo, ProxyFixture, type ProxyResponse } from './proxy-fixture.ts';
 import { respondWith, createLatch, upgrade } from './reverse-proxy-fixtures.ts';
 

@@ -5,7 +5,7 @@ import { HttpAttempts } from '../../../src/traffic/http/attempts.ts';
 import type { ServersOptions } from '../../../src/traffic/http/server-options.ts';
 import { ServerPool } from '../../../src/traffic/http/server-pool.ts';
 import { Backups, ConnectionLimits, PriorityLevels } from 'quorate/balancer/layers';
-import { DOWN } from '../../../src/traffic/balancer/reasons.ts';
+import { DOWN } from '../../../src/balancer/reasons.ts';
 
 const GET = { url: '/', method: 'GET', headers: {}, canRepeat: true };
 

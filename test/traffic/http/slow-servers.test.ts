@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../src/base/core/random.ts';
+import { seededRandom } from '../../../src/core/random.ts';
 import { balancedFetch } from '../../../src/entries/http.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import { ResponseTimes } from '../../../src/traffic/http/response-times.ts';

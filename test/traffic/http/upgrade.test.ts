@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { Authority } from '../../io/transport/certificates.ts';
+import { Authority } from '../../transport/certificates.ts';
 import { answerTo, ProxyFixture, serveRaw } from './proxy-fixture.ts';
 import { upgrade } from './reverse-proxy-fixtures.ts';
 

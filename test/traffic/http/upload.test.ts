@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
-import { processWarner } from '../../../src/base/core/report.ts';
+import { processWarner } from '../../../src/core/report.ts';
 import { restoreBody } from '../../../src/traffic/http/node/parsed-body.ts';
 import { MAX_DRAINED_BYTES, Upload } from '../../../src/traffic/http/node/upload.ts';
 

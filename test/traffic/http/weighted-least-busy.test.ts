@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Lease } from 'quorate/balancer';
-import { pickExcept } from '../../../src/traffic/balancer/layers/pick-except.ts';
+import { pickExcept } from '../../../src/balancer/layers/pick-except.ts';
 import { WeightedLeastBusy } from '../../../src/traffic/http/weighted-least-busy.ts';
 
 /** Returns how many of 100 requests go to server a. Requests to other servers never end. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { processHolds } from '../../../src/base/waiting/process-hold.ts';
+import { processHolds } from '../../../src/core/waiting/process-hold.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import type { KubernetesError } from '../../../src/entries/kubernetes.ts';
 import type { ApiCall } from '../../../src/traffic/kubernetes/calls.ts';

@@ -11,7 +11,7 @@ import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 
 import { connectKubernetes, type KubernetesOptions } from '../../../src/entries/kubernetes.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import type { ApiCall } from '../../../src/traffic/kubernetes/calls.ts';
-import { Authority } from '../../io/transport/certificates.ts';
+import { Authority } from '../../transport/certificates.ts';
 
 const issue = async (name: string, root?: Authority) => {
   const authority = await (root?.intermediate(name) ?? Authority.create(name));

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { isBackgroundSignal } from '../../../src/base/waiting/index.ts';
+import { isBackgroundSignal } from '../../../src/core/waiting/index.ts';
 import { kubernetesEndpoints } from '../../../src/entries/kubernetes.ts';
 import { nextTurn } from '../../support/next-turn.ts';
 import { follow } from './endpoints-fixture.ts';
-import { MockApi, refused, reset, slice, type Reply, type RecordedApiRequest } from './mock-api.ts';
 import { page } from './list-watch-fixtures.ts';
+import { MockApi, refused, reset, slice, type Reply, type RecordedApiRequest } from './mock-api.ts';
 
 const ONE = [slice('a', ['10.0.0.1'])];
 const TWO = [slice('b', ['10.0.0.2'])];

@@ -1,6 +1,6 @@
 import { PassThrough } from 'node:stream';
-import type { Cancel } from '../../../src/base/core/clock.ts';
-import { onAbort, unlessAborted } from '../../../src/base/waiting/index.ts';
+import type { Cancel } from '../../../src/core/clock.ts';
+import { onAbort, unlessAborted } from '../../../src/core/waiting/index.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import {
   KubernetesClient,

@@ -11,7 +11,7 @@ import {
   type RpcClientOptions,
 } from 'quorate/rpc';
 import { ConnectionLimits, OutlierEjection } from 'quorate/balancer/layers';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { Scene } from './scene.ts';
 
 const service = defineService('s', { get: method({ input: type<number>(), idempotent: true }) });

@@ -2,7 +2,7 @@ import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { defineService, implement, method, type } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { ServedCall } from '../../../src/traffic/rpc/call-context.ts';
 import { CallMemory } from '../../../src/traffic/rpc/call-memory.ts';
 import { OpenCalls } from '../../../src/traffic/rpc/open-calls.ts';

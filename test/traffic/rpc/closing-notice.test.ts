@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { rpcClient, rpcServer } from 'quorate/rpc';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import type { RequestContext } from '../../../src/io/requests/serve.ts';
+import { QuorateError } from '../../../src/entries/core.ts';
+import type { RequestContext } from '../../../src/host/requests/serve.ts';
 import { Endpoint } from '../../../src/traffic/rpc/endpoint.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 import { math, services } from './math-service.ts';
-import { QuorateError } from '../../../src/entries/core.ts';
 
 it('a closing server waits for a high-latency client even after hundreds of other callers', async () => {
   const time = new VirtualTime();

@@ -18,7 +18,7 @@ import {
 import { memoryStore } from 'quorate/coordination';
 import { RateLimiter } from 'quorate/resilience';
 import { MemoryNetwork } from 'quorate/transport/memory';
-import { resetWarnings } from '../../../src/base/core/report.ts';
+import { resetWarnings } from '../../../src/core/report.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 import { messages, scene } from './connect/scene.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { authentication, callMetrics, defineService, implement, method, type } from 'quorate/rpc';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { Scene } from './scene.ts';
 
 const service = defineService('s', {

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { resetWarnings, processWarner } from '../../../src/base/core/report.ts';
+import { resetWarnings, processWarner } from '../../../src/core/report.ts';
 import { answerMetadata, implement, RequestError, type CallContext } from '../../../src/entries/rpc.ts';
 import { withMetadata } from '../../../src/traffic/rpc/header-metadata.ts';
 import { propagateMetadata } from '../../../src/traffic/rpc/metadata.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { z } from 'zod';
-import { resetWarnings } from '../../../src/base/core/report.ts';
+import { resetWarnings } from '../../../src/core/report.ts';
 import {
   answerMetadata,
   defineService,

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import { RequestError } from '../../../src/entries/host.ts';
 import {

@@ -2,7 +2,7 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import { defineService, method, type, type RequestError } from '../../../src/entries/rpc.ts';
 import { connect, KINDS, WAYS, type Addresses, type Caller, type Kind, type Way } from './ways.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { QuorateError, seededRandom } from '../../../src/entries/core.ts';
 import type { Policy } from '../../../src/entries/resilience.ts';
 import {
@@ -18,7 +18,7 @@ import {
   type Middleware,
   type Span,
 } from '../../../src/entries/rpc.ts';
-import { uncaughtDuring } from '../../replication/raft/node-cluster.ts';
+import { uncaughtDuring } from '../../raft/node-cluster.ts';
 import { mathScene } from './math-service.ts';
 import { Scene } from './scene.ts';
 

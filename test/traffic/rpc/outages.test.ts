@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { RoundRobin } from '../../../src/entries/balancer.ts';
 import { seededRandom } from '../../../src/entries/core.ts';
 import { balancedFetch } from '../../../src/entries/http.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { markCallResult, markCommandRefusal } from '../../../src/base/core/outcome.ts';
+import { markCallResult, markCommandRefusal } from '../../../src/core/outcome.ts';
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import { ClosedError, httpStatusOf, QuorateError, TimeoutError } from '../../../src/entries/core.ts';
 import { openRequests } from '../../../src/entries/host.ts';

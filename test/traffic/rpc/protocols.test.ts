@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { IncomingMessage } from 'node:http';
 import { describe, expect, it } from 'vitest';
-import { resetWarnings } from '../../../src/base/core/report.ts';
+import { resetWarnings } from '../../../src/core/report.ts';
 import { answerMetadata, RequestError, setCookie, type CallContext } from '../../../src/entries/rpc.ts';
 import { until } from '../../support/until.ts';
 import { scene, type EchoHandlers } from './connect/scene.ts';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../src/base/core/errors.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import type { Attempt } from '../../../src/traffic/rpc/attempts.ts';
 import { QueueRetries } from '../../../src/traffic/rpc/queue-retries.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { RoundRobin, type Lease } from '../../../src/entries/balancer.ts';
 import { ConnectionLimits, Layer, OutlierEjection, RetryBudget } from '../../../src/entries/balancer/layers.ts';
 import {

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { answerMetadata, implement, jsonCodec, rpcServer } from 'quorate/rpc';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { Endpoint } from '../../../src/traffic/rpc/endpoint.ts';
 import { parseCall } from '../../../src/traffic/rpc/wire.ts';
 import { handlers, math, services } from './math-service.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { RoundRobin } from '../../../src/entries/balancer.ts';
 import { ConnectionLimits, RetryBudget } from '../../../src/entries/balancer/layers.ts';
 import type { Clock } from '../../../src/entries/core.ts';

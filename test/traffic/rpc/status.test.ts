@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { processWarner } from '../../../src/base/core/report.ts';
-import { codePoint } from '../../support/code-point.ts';
-import { ERRORS } from '../../../src/base/core/error-table.ts';
-import { isDefiniteRefusal, withUnknownOutcome } from '../../../src/base/core/outcome.ts';
+import { ERRORS } from '../../../src/core/error-table.ts';
+import { isDefiniteRefusal, withUnknownOutcome } from '../../../src/core/outcome.ts';
+import { processWarner } from '../../../src/core/report.ts';
 import { RequestError } from '../../../src/entries/rpc.ts';
 import { envelope, EnvelopeReader } from '../../../src/traffic/rpc/envelopes.ts';
 import * as fields from '../../../src/traffic/rpc/grpc/fields.ts';
 import { metadataOf, withMetadata } from '../../../src/traffic/rpc/header-metadata.ts';
 import { errorOfStatus, STATUSES, statusOf } from '../../../src/traffic/rpc/status.ts';
+import { codePoint } from '../../support/code-point.ts';
 
 const trailersOf = (error: RequestError) => fields.statusFields(statusOf(error, 's/m', fields.MAX_DETAIL_BYTES));
 const roundTrip = (error: RequestError, path = 's/m') => errorOfStatus(fields.parseStatus(trailersOf(error))!, path);

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { messagePackCodec } from '../../../src/base/codec/messagepack.ts';
-import { QuorateError } from '../../../src/base/core/errors.ts';
-import { sleep } from '../../../src/base/waiting/index.ts';
-import { RequestError } from '../../../src/io/requests/request.ts';
+import { messagePackCodec } from '../../../src/core/codec/messagepack.ts';
+import { QuorateError } from '../../../src/core/errors.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
+import { RequestError } from '../../../src/host/requests/request.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 import type { ServedCall } from '../../../src/traffic/rpc/call-context.ts';
 import {

@@ -1,9 +1,10 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it, vi } from 'vitest';
-import { sleep } from '../../../src/base/waiting/index.ts';
+import { sleep } from '../../../src/core/waiting/index.ts';
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import { seededRandom } from '../../../src/entries/core.ts';
 import { RequestError } from '../../../src/entries/host.ts';
+import { RateLimiter } from '../../../src/entries/resilience.ts';
 import {
   authentication,
   defineService,
@@ -16,7 +17,6 @@ import {
   type CallContext,
   type RpcServer,
 } from '../../../src/entries/rpc.ts';
-import { RateLimiter } from '../../../src/entries/resilience.ts';
 import { replay, storedOutput } from '../../../src/traffic/rpc/middleware/stored-response.ts';
 import { budget } from '../../support/budget.ts';
 import { Scene } from './scene.ts';

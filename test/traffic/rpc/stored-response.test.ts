@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { NotEncodableError } from '../../../src/base/codec/encode-error.ts';
-import { messagePackCodec } from '../../../src/base/codec/messagepack.ts';
-import { RequestError } from '../../../src/io/requests/request.ts';
+import { NotEncodableError } from '../../../src/core/codec/encode-error.ts';
+import { messagePackCodec } from '../../../src/core/codec/messagepack.ts';
+import { RequestError } from '../../../src/host/requests/request.ts';
 import {
   replay,
   storedError,

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { messagePackCodec } from 'quorate/codec';
 import { VirtualClock } from 'quorate/testing';
-import type { Channel } from '../../../src/base/core/transport.ts';
+import type { Channel } from '../../../src/core/transport.ts';
 import { StreamLink, WINDOW } from '../../../src/traffic/rpc/streams/link.ts';
 import { Streams } from '../../../src/traffic/rpc/streams/streams.ts';
 import { Scene } from './scene.ts';

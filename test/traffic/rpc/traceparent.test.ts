@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { processWarner } from '../../../src/base/core/report.ts';
+import { processWarner } from '../../../src/core/report.ts';
 import { propagateMetadata, type Metadata } from '../../../src/traffic/rpc/metadata.ts';
+import { tracing } from '../../../src/traffic/rpc/middleware/tracing.ts';
 import {
   formatTraceparent,
   parseTraceparent,
   randomId,
   extractParent,
 } from '../../../src/traffic/rpc/trace-context.ts';
-import { tracing } from '../../../src/traffic/rpc/middleware/tracing.ts';
 
 const ids = `${'0af7651916cd43dd8448eb211c80319c'}-${'b7ad6b7169203331'}`;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { z } from 'zod';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import {
   defineService,
   implement,
@@ -12,10 +12,10 @@ import {
 } from '../../../src/entries/rpc.ts';
 import { grpcClient, openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
 import { httpHandler } from '../../../src/entries/rpc/http.ts';
-import { TRANSPORTS, type ConnectedRpcClient } from './promises/transports.ts';
-import { Scene } from './scene.ts';
 import { serviceClient } from '../../../src/traffic/rpc/service-client.ts';
 import { mapItems } from '../../../src/traffic/rpc/streams/send-each.ts';
+import { TRANSPORTS, type ConnectedRpcClient } from './promises/transports.ts';
+import { Scene } from './scene.ts';
 
 async function connect(way: string, server: RpcServer): Promise<ConnectedRpcClient['client']> {
   if (way !== 'gRPC') return (await TRANSPORTS[way]!.connect([server], {})).client;

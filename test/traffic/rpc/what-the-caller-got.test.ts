@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { callSpans } from '../../../src/entries/metrics.ts';
 import {
   callMetrics,
@@ -19,8 +19,8 @@ import {
   type Span,
 } from '../../../src/entries/rpc.ts';
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
-import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.ts';
 import { catchWarnings } from '../../support/warnings.ts';
+import { FakeOpenTelemetry } from '../../tools/metrics/fake-opentelemetry.ts';
 import { Scene } from './scene.ts';
 
 const shop = defineService('shop', {

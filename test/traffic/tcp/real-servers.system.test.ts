@@ -8,7 +8,7 @@ import { startMariadb } from '../../support/servers/mariadb.ts';
 import { startMosquitto } from '../../support/servers/mosquitto.ts';
 import { startNginxStream } from '../../support/servers/nginx.ts';
 import type { EngineServer } from '../../support/servers/server.ts';
-import { hasIpv6 } from '../../io/transport/ipv6.ts';
+import { hasIpv6 } from '../../transport/ipv6.ts';
 import { dial, startProxy, readToEnd, refusingAddress } from './loopback.ts';
 
 const run = promisify(execFile);

@@ -7,7 +7,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { NginxIpHash, parseProxyHeader, RoundRobin } from 'quorate/balancer';
 import { ConnectionLimits } from 'quorate/balancer/layers';
 import type { TcpProxyOptions } from 'quorate/balancer/node';
-import { hasIpv6 } from '../../io/transport/ipv6.ts';
+import { hasIpv6 } from '../../transport/ipv6.ts';
 import { dial, startListener, sendByte, startProxy, readToEnd, refusingAddress, tunnel } from './loopback.ts';
 
 const RESET = 'ECONNRESET';

@@ -1,6 +1,6 @@
-import { LinkedMap } from '../../../base/collections/linked-map.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { systemRandom } from '../../../base/core/system.ts';
+import { LinkedMap } from '../../../core/collections/linked-map.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { systemRandom } from '../../../core/system.ts';
 import type { PingAnswered } from '../commands.ts';
 import type { Membership } from '../membership.ts';
 import { distance, type Coordinate } from './coordinate.ts';

@@ -1,8 +1,8 @@
 /**
  * Maintains this process's Vivaldi coordinate: a point in a virtual space in which distances estimate round-trip times.
  */
-import { LinkedMap } from '../../../base/collections/linked-map.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import { LinkedMap } from '../../../core/collections/linked-map.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import {
   ADJUSTMENT,
   DIMENSIONS,

@@ -1,9 +1,9 @@
-import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { checkSignal } from '../../../base/waiting/index.ts';
-import { Lifetime } from '../../../base/waiting/lifetime.ts';
-import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
-import type { GossipTransport } from '../../../io/transport/gossip/transport.ts';
-import type { Secret } from '../../../io/transport/secrets.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { checkSignal } from '../../../core/waiting/index.ts';
+import { Lifetime } from '../../../core/waiting/lifetime.ts';
+import { stopOnSignals } from '../../../core/waiting/shutdown.ts';
+import type { GossipTransport } from '../../../transport/gossip/transport.ts';
+import type { Secret } from '../../../transport/secrets.ts';
 import type { QueryOptions } from '../broadcasts.ts';
 import { JOIN_TIMEOUT_MS } from '../join-errors.ts';
 import { Membership, type MembershipOptions } from '../membership.ts';

@@ -2,14 +2,14 @@
  * Rotates the secret key of a running group in three steps, each a query to all members: add the new key, switch to it,
  * and remove the old keys.
  */
-import { isBytes } from '../../../base/core/bytes.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { asOneCall } from '../../../base/core/outcome.ts';
-import { checkSignal } from '../../../base/waiting/index.ts';
-import type { Keyring } from '../../../io/transport/gossip/keyring.ts';
-import type { Secret } from '../../../io/transport/secrets.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { asOneCall } from '../../../core/outcome.ts';
+import { checkSignal } from '../../../core/waiting/index.ts';
+import type { Keyring } from '../../../transport/gossip/keyring.ts';
+import type { Secret } from '../../../transport/secrets.ts';
 import { QUERY_KEYS, type QueryOptions } from '../broadcasts.ts';
 import type { Membership } from '../membership.ts';
 

@@ -2,20 +2,20 @@
  * Joins a group through its seeds: configured addresses at which members are expected to listen. `membership.living` is
  * the number of live members, including this one.
  */
-import { parseAddress } from '../../../base/core/address.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { throwIfInterrupted } from '../../../base/core/interruption.ts';
-import { isRecord } from '../../../base/core/members.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkLiveList } from '../../../base/core/options.ts';
-import { systemClock, systemRandom } from '../../../base/core/system.ts';
-import { backOffMs, sleepInBackground, WakeablePause, withTimeout, PendingCalls } from '../../../base/waiting/index.ts';
-import type { GossipTransport } from '../../../io/transport/gossip/transport.ts';
+import { parseAddress } from '../../../core/address.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { throwIfInterrupted } from '../../../core/interruption.ts';
+import { isRecord } from '../../../core/members.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkLiveList } from '../../../core/options.ts';
+import { systemClock, systemRandom } from '../../../core/system.ts';
+import { backOffMs, sleepInBackground, WakeablePause, withTimeout, PendingCalls } from '../../../core/waiting/index.ts';
+import type { GossipTransport } from '../../../transport/gossip/transport.ts';
 import { JOIN_TIMEOUT_MS } from '../join-errors.ts';
 import { waitWhileOpen } from '../join-progress.ts';
-import type { Membership } from '../membership.ts';
 import { isLive } from '../member.ts';
+import type { Membership } from '../membership.ts';
 
 /**
  * After a seed fails or leaves, its address is probed for a replacement process. This is the initial backoff between

@@ -2,7 +2,7 @@
  * Range-based set reconciliation. Two replicas exchange checksums of key ranges. A range whose checksums differ is
  * split and compared again, until it is short enough to list its entries. A `settled` range needs no further exchange.
  */
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
 import { MessageReader, MessageWriter, MIN_MESSAGE_BYTES, type Range } from './message.ts';
 import type { RangeHash, RangeSum } from './page.ts';
 import type { RangeSet } from './range-set.ts';

@@ -2,9 +2,9 @@
  * The wire format of range-based set reconciliation, in which two replicas compare checksums of key ranges to find
  * where they differ. A message covers the key space with consecutive ranges.
  */
-import { checkBytes, joinBytes } from '../../../base/core/bytes.ts';
-import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../../base/core/counts.ts';
-import { MalformedError } from '../../../base/core/errors.ts';
+import { checkBytes, joinBytes } from '../../../core/bytes.ts';
+import { MAX_COUNT_BYTES, readCount, writeCount, type Cursor } from '../../../core/counts.ts';
+import { MalformedError } from '../../../core/errors.ts';
 import type { RangeHash, RangeSum } from './page.ts';
 import { MAX_KEY_LENGTH } from './range-set.ts';
 

@@ -2,8 +2,8 @@
  * A sorted set of keys that can quickly checksum any key range. The entries are stored in pages, each of which caches
  * the sum of its hashes.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { hashKey32, type Key } from '../../../base/hashing/key.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { hashKey32, type Key } from '../../../hashing/key.ts';
 import { Page, type RangeEntry, type RangeSum } from './page.ts';
 
 /** How many entries a page has at most. */

@@ -1,7 +1,7 @@
-import { newestCount } from '../../../base/clock/context.ts';
-import { callListeners } from '../../../base/core/call-listener.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { soon } from '../../../base/waiting/index.ts';
+import { newestCount } from '../../../clock/context.ts';
+import { callListeners } from '../../../core/call-listener.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { soon } from '../../../core/waiting/index.ts';
 import type { Replica } from '../types/type.ts';
 import type { MergeChange } from './changed-keys.ts';
 

@@ -1,4 +1,4 @@
-import type { Key } from '../../../base/core/key.ts';
+import type { Key } from '../../../core/key.ts';
 import type { MergeShape } from '../state.ts';
 import { pathOf, type Entry } from '../store.ts';
 

@@ -3,9 +3,9 @@
  * small, a replica offers a large context to a peer as a base. Once the peer has confirmed that it holds the base, later
  * contexts travel as their difference from it.
  */
-import { decodeContext, encodeContext, mergeContext } from '../../../base/clock/context.ts';
-import { copyBytes, equalBytes } from '../../../base/core/bytes.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import { decodeContext, encodeContext, mergeContext } from '../../../clock/context.ts';
+import { copyBytes, equalBytes } from '../../../core/bytes.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import { isEmpty, without } from '../events.ts';
 import { contextFieldOf, type MergeMessage } from './messages.ts';
 

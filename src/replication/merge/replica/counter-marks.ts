@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import type { MergeShape } from '../state.ts';
 import { pathOf, type Entry, type MergeStore, type StoreNode } from '../store.ts';
 import { cancelledActorOf, actorsCountedIn } from '../types/counter.ts';

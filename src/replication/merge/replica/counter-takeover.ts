@@ -3,8 +3,8 @@
  * one subtotal for each run that added to it. A run that closes cleanly writes an end marker, so that a later run of
  * the same replica can absorb its subtotals, that is, add them to its own.
  */
-import { hasDot, newestCount, type CausalContext } from '../../../base/clock/context.ts';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { hasDot, newestCount, type CausalContext } from '../../../clock/context.ts';
+import { isNodeId, type NodeId } from '../../../core/node-id.ts';
 import { isEmpty } from '../events.ts';
 import { RETIREMENTS } from '../retired.ts';
 import { replicaOf, type MergeShape } from '../state.ts';

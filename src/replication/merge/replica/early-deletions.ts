@@ -7,11 +7,11 @@
  * it removed. A replica that has caught up finds the subtotal that holds their amounts by its origins, and writes a
  * tombstone for that part of it. All replicas compute the same tombstone, so the amount is subtracted only once.
  */
-import { hasDot, newestCount, type CausalContext } from '../../../base/clock/context.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import type { Key } from '../../../base/core/key.ts';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { isCount } from '../../../base/core/parsing.ts';
+import { hasDot, newestCount, type CausalContext } from '../../../clock/context.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import type { Key } from '../../../core/key.ts';
+import { isNodeId, type NodeId } from '../../../core/node-id.ts';
+import { isCount } from '../../../core/parsing.ts';
 import { replicaOf } from '../state.ts';
 import { EARLY_DELETIONS, entriesBelow, type Entry } from '../store.ts';
 import { CounterParts, parseOrigins, supersedes, type Subtotal } from '../types/counter.ts';

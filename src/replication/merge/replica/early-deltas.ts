@@ -1,5 +1,5 @@
-import { addDots, emptyContext, type CausalContext } from '../../../base/clock/context.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import { addDots, emptyContext, type CausalContext } from '../../../clock/context.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import { isEmpty, eventRangesOf } from '../events.ts';
 import type { Delta, MergeStore } from '../store.ts';
 

@@ -1,15 +1,15 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import type { Journal } from '../../../base/core/journal.ts';
-import type { ListedMember } from '../../../base/core/members.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { ReportOptions } from '../../../base/core/report.ts';
-import { systemRandom, systemClock } from '../../../base/core/system.ts';
-import type { Channel, Transport } from '../../../base/core/transport.ts';
-import { checkGroup, maxPayloadBytes } from '../../../io/driver/group.ts';
-import { type NodeOptions, resolveReporting, type Reporting } from '../../../io/driver/node-options.ts';
-import { checkFixedMembers } from '../../../traffic/members/member-list.ts';
-import { isMemberSource, type Members, type MemberSource } from '../../../traffic/members/member-source.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Journal } from '../../../core/journal.ts';
+import type { ListedMember } from '../../../core/members.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import type { ReportOptions } from '../../../core/report.ts';
+import { systemRandom, systemClock } from '../../../core/system.ts';
+import type { Channel, Transport } from '../../../core/transport.ts';
+import { checkGroup, maxPayloadBytes } from '../../../host/driver/group.ts';
+import { type NodeOptions, resolveReporting, type Reporting } from '../../../host/driver/node-options.ts';
+import { checkFixedMembers } from '../../../host/members/member-list.ts';
+import { isMemberSource, type Members, type MemberSource } from '../../../host/members/member-source.ts';
 import type { MergeShape } from '../state.ts';
 
 /**

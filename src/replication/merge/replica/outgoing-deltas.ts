@@ -6,8 +6,8 @@ import {
   mergeContext,
   newestCount,
   type CausalContext,
-} from '../../../base/clock/context.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+} from '../../../clock/context.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import { encodeDelta } from '../delta-codec.ts';
 import { intersection, isEmpty } from '../events.ts';
 import { RETIREMENTS } from '../retired.ts';

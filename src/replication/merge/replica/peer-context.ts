@@ -1,5 +1,5 @@
-import { decodeContext, type CausalContext } from '../../../base/clock/context.ts';
-import { compareBytes, copyBytes } from '../../../base/core/bytes.ts';
+import { decodeContext, type CausalContext } from '../../../clock/context.ts';
+import { compareBytes, copyBytes } from '../../../core/bytes.ts';
 
 const MIN_CACHED_BYTES = 1024;
 

@@ -2,7 +2,7 @@
  * Lets session tokens work with CRDT replicas. A token maps shards to positions. Here each run (one incarnation of a
  * replica) acts as a shard, and its position is the number of its latest write.
  */
-import type { VersionVector } from '../../../base/clock/vector.ts';
+import type { VersionVector } from '../../../clock/vector.ts';
 import { RETIREMENTS } from '../retired.ts';
 import type { MergeStore } from '../store.ts';
 import type { ForgottenRuns } from './forgotten-runs.ts';

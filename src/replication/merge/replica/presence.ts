@@ -2,10 +2,10 @@
  * The waits at both ends of a CRDT replica's life. At startup it waits to get the current values from a peer. At
  * shutdown it waits until a peer confirms that it has this replica's writes (events).
  */
-import { copyContext, newestCount, type CausalContext } from '../../../base/clock/context.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { PeerWaits } from '../../../traffic/members/peer-waits.ts';
+import { copyContext, newestCount, type CausalContext } from '../../../clock/context.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { PeerWaits } from '../../../host/members/peer-waits.ts';
 import { isEmpty, without } from '../events.ts';
 import type { MergeStore } from '../store.ts';
 import type { MergePhase } from './messages.ts';

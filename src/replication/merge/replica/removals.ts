@@ -2,9 +2,9 @@
  * The CRDT store keeps no tombstones, so listing the deletions that a peer has missed takes a scan of all entries. This
  * cache of recent deletions avoids the scan.
  */
-import { addDots, emptyContext, mergeContext, newestCount, type CausalContext } from '../../../base/clock/context.ts';
-import type { VersionVector } from '../../../base/clock/vector.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import { addDots, emptyContext, mergeContext, newestCount, type CausalContext } from '../../../clock/context.ts';
+import type { VersionVector } from '../../../clock/vector.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import { intersection, isEmpty, eventRangesOf, without } from '../events.ts';
 import type { MergeStore } from '../store.ts';
 

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { NodeStatus } from '../../../io/driver/channel-driver.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { NodeStatus } from '../../../host/driver/channel-driver.ts';
 
 /** The status of a `MergeReplica`. */
 export interface MergeReplicaStatus extends Omit<NodeStatus, 'admitted'> {

@@ -1,5 +1,5 @@
-import { copyContext, encodeContext, mergeContext, type CausalContext } from '../../../base/clock/context.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import { copyContext, encodeContext, mergeContext, type CausalContext } from '../../../clock/context.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import { decodeDelta, encodeDelta } from '../delta-codec.ts';
 import { isEmpty, without } from '../events.ts';
 import type { MergeStore } from '../store.ts';

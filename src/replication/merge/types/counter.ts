@@ -1,8 +1,8 @@
-import { newestCount } from '../../../base/clock/context.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber } from '../../../base/core/options.ts';
-import { isCount } from '../../../base/core/parsing.ts';
+import { newestCount } from '../../../clock/context.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { isNodeId, type NodeId } from '../../../core/node-id.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { isCount } from '../../../core/parsing.ts';
 import type { Entry } from '../store.ts';
 import { decodeValue, type MergeType, type Site } from './type.ts';
 

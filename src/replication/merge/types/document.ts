@@ -2,9 +2,9 @@
  * A CRDT that stores another library's document as a list of opaque updates. Small updates are merged from time to
  * time, to keep the list short.
  */
-import { checkBytes, copyBytes } from '../../../base/core/bytes.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { checkSync } from '../../../base/core/callback-results.ts';
+import { checkBytes, copyBytes } from '../../../core/bytes.ts';
+import { checkSync } from '../../../core/callback-results.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import type { Entry } from '../store.ts';
 import { plainType, type MergeType, type Site } from './type.ts';
 

@@ -1,4 +1,4 @@
-import type { Plain } from '../../../base/codec/plain-type.ts';
+import type { Plain } from '../../../core/codec/plain-type.ts';
 import { plainType, decodeValue, type MergeType, type Site } from './type.ts';
 
 /** A register that keeps all concurrent writes, until a later write replaces them. */

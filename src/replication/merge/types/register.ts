@@ -1,6 +1,6 @@
-import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../base/clock/hybrid.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import type { Plain } from '../../../base/codec/plain-type.ts';
+import { compareHybridTimestamps, isHybridTimestamp, type HybridTimestamp } from '../../../clock/hybrid.ts';
+import type { Plain } from '../../../core/codec/plain-type.ts';
+import { isQuorateError } from '../../../core/errors.ts';
 import type { Entry } from '../store.ts';
 import { encodeWithPrefix, plainType, decodeValue, type MergeType, type Site } from './type.ts';
 

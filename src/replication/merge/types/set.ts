@@ -1,4 +1,4 @@
-import { checkKey, type Key } from '../../../base/core/key.ts';
+import { checkKey, type Key } from '../../../core/key.ts';
 import { hasEntries, plainType, type MergeType, type Site } from './type.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { allocateBytes } from '../../../base/core/bytes.ts';
-import type { CommittedCommand } from '../../log/state-machine.ts';
+import { allocateBytes } from '../../../core/bytes.ts';
+import type { CommittedCommand } from '../../../host/log/state-machine.ts';
 
 /*
  * Where every member runs every command, all must see the same time. So each logged command is prefixed with the

@@ -1,8 +1,8 @@
 /** Lets tools discover which replication groups run on a transport. */
-import type { Clock } from '../../../base/core/clock.ts';
-import type { Transport } from '../../../base/core/transport.ts';
-import { transportStateOf } from '../../../io/driver/transport-state.ts';
-import { ChannelRequests } from '../../../io/requests/request.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Transport } from '../../../core/transport.ts';
+import { transportStateOf } from '../../../host/driver/transport-state.ts';
+import { ChannelRequests } from '../../../host/requests/request.ts';
 
 /** The components ("parts") of this package that keep a replicated state. `state` is a user-defined state. */
 export type Part = 'state' | 'store' | 'jobs' | 'streams' | 'app';
@@ -24,7 +24,7 @@ interface Listing {
   readonly requests: ChannelRequests | null;
 }
 
-declare module '../../../io/driver/transport-state.ts' {
+declare module '../../../host/driver/transport-state.ts' {
   interface TransportState {
     groupListing?: Listing | undefined;
   }

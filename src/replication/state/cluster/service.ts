@@ -1,8 +1,8 @@
 /** The server side of the administrative calls: cluster status, membership changes, leadership transfer and backups. */
-import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { NotLeaderError } from '../../log/log-errors.ts';
-import type { MembershipChange, MembershipRequest } from '../../log/replicated-log.ts';
+import { MalformedError, QuorateError } from '../../../core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../core/node-id.ts';
+import { NotLeaderError } from '../../../host/log/log-errors.ts';
+import type { MembershipChange, MembershipRequest } from '../../../host/log/replicated-log.ts';
 import { parseCapacity, type Capacity } from '../capacity.ts';
 import type { Peers } from '../peers.ts';
 import type { ReplicaNode } from '../replica.ts';

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { MemberProblem } from '../../log/problems.ts';
-import type { ReplicatedLogStatus } from '../../log/replicated-log.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { MemberProblem } from '../../../host/log/problems.ts';
+import type { ReplicatedLogStatus } from '../../../host/log/replicated-log.ts';
 import type { Capacity } from '../capacity.ts';
 
 /** The status of a cluster, as its leader sees it. */

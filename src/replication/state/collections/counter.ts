@@ -1,4 +1,4 @@
-import { checkNumber } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../core/options.ts';
 import type { ChangeLog } from '../change-log.ts';
 import type { Collection, CollectionKind } from './collection.ts';
 

@@ -2,7 +2,7 @@
  * Map entries with a TTL are not deleted at the instant that they expire. Until they are, this file hides them from
  * lookups, sizes and iterations.
  */
-import type { Key } from '../../../base/core/key.ts';
+import type { Key } from '../../../core/key.ts';
 import { identityOf, isBefore, type StateKey } from './keys.ts';
 import type { ExpirySlot, Timetable } from './timetable.ts';
 

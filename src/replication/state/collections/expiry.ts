@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { checkNumber } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { checkNumber } from '../../../core/options.ts';
 import type { ExpiredEntries } from './expired.ts';
 import type { StateKey } from './keys.ts';
 

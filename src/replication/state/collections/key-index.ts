@@ -1,5 +1,5 @@
 /** The hash index of a replicated map. It is split into shards, so that no single rehash blocks the event loop. */
-import type { Key } from '../../../base/core/key.ts';
+import type { Key } from '../../../core/key.ts';
 
 const SHARDS = 256;
 

@@ -1,7 +1,7 @@
-import { describeValue, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { isObject } from '../../../base/core/is-object.ts';
-import { checkKey, type Key } from '../../../base/core/key.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
+import { describeValue, InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { isObject } from '../../../core/is-object.ts';
+import { checkKey, type Key } from '../../../core/key.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
 
 /**
  * The key of a map entry: a number, a string, or a tuple of these, such as `['ann', 7]`. Numbers sort first, then

@@ -1,12 +1,12 @@
-import { sharedSymbol } from '../../../base/core/copies.ts';
-import { describeValue, QuorateError } from '../../../base/core/errors.ts';
+import { sharedSymbol } from '../../../core/copies.ts';
+import { describeValue, QuorateError } from '../../../core/errors.ts';
 import type { ChangeLog } from '../change-log.ts';
 import type { ValueOwner } from '../copy-on-read.ts';
 import type { Collection } from './collection.ts';
 import type { ExpiredEntries, SkipsPage } from './expired.ts';
 import type { Expiries, Expiry } from './expiry.ts';
-import { copyForStorage } from './stored-value.ts';
 import { checkStateKey, isUnordered, normalizeKey, normalizeRange, type Range, type StateKey } from './keys.ts';
+import { copyForStorage } from './stored-value.ts';
 
 /**
  * The base class of insertion-ordered and sorted maps. It validates keys, hides expired entries, and records reads for

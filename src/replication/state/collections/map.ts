@@ -1,15 +1,15 @@
-import { isInstance } from '../../../base/core/copies.ts';
-import type { Key } from '../../../base/core/key.ts';
-import type { Plain } from '../../../base/codec/plain-type.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import type { Plain } from '../../../core/codec/plain-type.ts';
+import { isInstance } from '../../../core/copies.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import type { Key } from '../../../core/key.ts';
 import type { CollectionKind } from './collection.ts';
 import type { SkipsPage } from './expired.ts';
 import type { Expiry } from './expiry.ts';
-import { copyForStorage } from './stored-value.ts';
 import { KeyIndex } from './key-index.ts';
 import { checkStateKey, identityOf, type Range, type StateKey } from './keys.ts';
 import { MapCollection } from './map-collection.ts';
 import { entriesOf, SortedPages, type Page } from './sorted-pages.ts';
+import { copyForStorage } from './stored-value.ts';
 
 /**
  * What queries see of a {@link ReplicatedMap}. A loop visits the entries that existed when it began, in insertion

@@ -1,5 +1,5 @@
-import type { Key } from '../../../base/core/key.ts';
-import type { Plain } from '../../../base/codec/plain-type.ts';
+import type { Plain } from '../../../core/codec/plain-type.ts';
+import type { Key } from '../../../core/key.ts';
 import type { CollectionKind } from './collection.ts';
 import type { SkipsPage } from './expired.ts';
 import { checkStateKey, type KeyPrefix, type Range, type StateKey } from './keys.ts';

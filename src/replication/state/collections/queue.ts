@@ -1,9 +1,9 @@
+import type { Plain } from '../../../core/codec/plain-type.ts';
 import type { ChangeLog } from '../change-log.ts';
 import type { ValueOwner } from '../copy-on-read.ts';
-import type { Plain } from '../../../base/codec/plain-type.ts';
 import type { Collection, CollectionKind } from './collection.ts';
-import { copyForStorage } from './stored-value.ts';
 import { entriesOf, SortedPages } from './sorted-pages.ts';
+import { copyForStorage } from './stored-value.ts';
 
 /** What queries see of a {@link ReplicatedQueue}. A loop visits the values that existed when it began, oldest first. */
 export interface QueueReader<V = unknown> extends Iterable<Readonly<V>> {

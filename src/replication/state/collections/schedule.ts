@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
+import type { PlainInput } from '../../../core/codec/plain-type.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
 import type { StateCall } from '../command.ts';
-import type { PlainInput } from '../../../base/codec/plain-type.ts';
 import type { CollectionKind } from './collection.ts';
 import { checkDuration, checkTimestamp } from './expiry.ts';
 import { InsertionOrderedMap } from './map.ts';

@@ -1,5 +1,5 @@
 /** Copies values before a collection stores them. Small byte arrays are carved out of shared buffers (slabs). */
-import { isBytes } from '../../../base/core/bytes.ts';
+import { isBytes } from '../../../core/bytes.ts';
 import { seal } from '../seal.ts';
 
 /** Small byte values are allocated from slabs of this size. Larger slabs would keep more replaced values in memory. */

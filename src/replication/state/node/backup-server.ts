@@ -1,10 +1,10 @@
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
-import type { SourceFile } from '../../../io/storage/file/attached.ts';
-import { collectBackupSource, type BackupSource } from '../../../io/storage/file/backup.ts';
-import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
-import { openFrozenJournal, buildReport, type JournalReport } from '../../../io/storage/file/inspect.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { MalformedError, QuorateError } from '../../../core/errors.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import type { SourceFile } from '../../../storage/file/attached.ts';
+import { collectBackupSource, type BackupSource } from '../../../storage/file/backup.ts';
+import type { FileJournal } from '../../../storage/file/file-journal.ts';
+import { openFrozenJournal, buildReport, type JournalReport } from '../../../storage/file/inspect.ts';
 import type { ServeBackup } from '../cluster/service.ts';
 
 /** A request from a client that is taking a backup. */

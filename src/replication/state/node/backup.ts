@@ -1,14 +1,14 @@
 import { basename } from 'node:path';
-import { isBytes } from '../../../base/core/bytes.ts';
-import { MalformedError } from '../../../base/core/errors.ts';
-import { checkCallOptions, type CallOptions } from '../../../io/requests/call-options.ts';
-import type { SourceFile } from '../../../io/storage/file/attached.ts';
-import { writeBackup } from '../../../io/storage/file/backup.ts';
-import type { JournalReport } from '../../../io/storage/file/inspect.ts';
-import { METADATA_NAME } from '../../../io/storage/file/metadata.ts';
-import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.ts';
-import { checkDirectory } from '../../../io/storage/file/options.ts';
-import { isAttached, isJournalFile } from '../../../io/storage/file/recovery.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { MalformedError } from '../../../core/errors.ts';
+import { checkCallOptions, type CallOptions } from '../../../host/requests/call-options.ts';
+import type { SourceFile } from '../../../storage/file/attached.ts';
+import { writeBackup } from '../../../storage/file/backup.ts';
+import type { JournalReport } from '../../../storage/file/inspect.ts';
+import { METADATA_NAME } from '../../../storage/file/metadata.ts';
+import { nodeFileLayer } from '../../../storage/file/node-file-layer.ts';
+import { checkDirectory } from '../../../storage/file/options.ts';
+import { isAttached, isJournalFile } from '../../../storage/file/recovery.ts';
 import { askLeader, type OperatorRoute } from '../cluster/calls.ts';
 import type { BackupManifest, BackupStep } from './backup-server.ts';
 

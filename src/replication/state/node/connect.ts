@@ -1,9 +1,9 @@
-import { parseAddress } from '../../../base/core/address.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
-import { openClusterClientTransport, type TcpTransport } from '../../../io/transport/tcp.ts';
-import type { TcpTransportOptions } from '../../../io/transport/tcp/options.ts';
+import { parseAddress } from '../../../core/address.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import { openClusterClientTransport, type TcpTransport } from '../../../transport/tcp.ts';
+import type { TcpTransportOptions } from '../../../transport/tcp/options.ts';
 import { CLIENT_KEYS, openClientWith, type ClientSettings, type StateClient } from '../client.ts';
 import type { AnyState } from '../define.ts';
 import { fetchBackup, type BackupCall } from './backup.ts';

@@ -1,6 +1,6 @@
 import { statfsSync } from 'node:fs';
-import { seeRecoveryGuide } from '../../log/log-errors.ts';
-import { internalsOf, type DiskUsage } from '../../log/node-internals.ts';
+import { seeRecoveryGuide } from '../../../host/log/log-errors.ts';
+import { internalsOf, type DiskUsage } from '../../../host/log/node-internals.ts';
 import { capacityOf, NEARLY_FULL } from '../capacity.ts';
 
 /**

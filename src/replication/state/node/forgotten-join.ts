@@ -2,10 +2,10 @@
  * Detects a common operator mistake: a new member that was first started without the option `join`, and so tried to
  * bootstrap a cluster. Its journal can safely be discarded.
  */
-import type { Journal } from '../../../base/core/journal.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { pickOptions } from '../../../base/core/options.ts';
-import { decodeRecord } from '../../consensus/leader-log/record-codec.ts';
+import type { Journal } from '../../../core/journal.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { pickOptions } from '../../../core/options.ts';
+import { decodeRecord } from '../../../raft/leader-log/record-codec.ts';
 import { connect, CONNECT_KEYS, type ConnectOptions } from './connect.ts';
 
 /** How long a starting member waits for the running cluster to report its members: long enough for an election. */

@@ -1,7 +1,7 @@
 /** Measures how much of the V8 heap a member uses, so that it can warn before the state outgrows its memory. */
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
-import { heapFlagsOf, oldSpaceBytes, usedOldBytes, type HeapSettings } from '../../../base/core/heap-size.ts';
+import { heapFlagsOf, oldSpaceBytes, usedOldBytes, type HeapSettings } from '../../../core/heap-size.ts';
 import type { CapacityMonitor } from '../capacity.ts';
 
 export { oldSpaceBytes, type HeapSettings };

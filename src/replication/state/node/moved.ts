@@ -3,13 +3,13 @@
  * moved, which the option `moved` declares, or the directory is a copy, whose member must not contact the original
  * cluster.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Report } from '../../../base/core/report.ts';
-import type { Transport } from '../../../base/core/transport.ts';
-import type { AddressRedirect } from '../../../io/driver/member-addresses.ts';
-import { JournalError } from '../../../io/storage/file/errors.ts';
-import { seeRecoveryGuide } from '../../log/log-errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Report } from '../../../core/report.ts';
+import type { Transport } from '../../../core/transport.ts';
+import type { AddressRedirect } from '../../../host/driver/member-addresses.ts';
+import { seeRecoveryGuide } from '../../../host/log/log-errors.ts';
+import { JournalError } from '../../../storage/file/errors.ts';
 import type { ClusterCalls } from '../cluster/calls.ts';
 import { every } from '../every.ts';
 import type { ReplicaNode } from '../replica.ts';

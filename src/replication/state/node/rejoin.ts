@@ -3,18 +3,18 @@
  * the cluster, and then added again under the same id.
  */
 import { join } from 'node:path';
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import type { Journal } from '../../../base/core/journal.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Report, Warner } from '../../../base/core/report.ts';
-import { sleep, withTimeout } from '../../../base/waiting/index.ts';
-import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
-import { buildReport, withFrozenJournal } from '../../../io/storage/file/inspect.ts';
-import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.ts';
-import { isJournalFile } from '../../../io/storage/file/recovery.ts';
-import type { MemberProblemReason } from '../../log/problems.ts';
-import { READY_TIMEOUT_MS } from '../../log/ready.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../../core/errors.ts';
+import type { Journal } from '../../../core/journal.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Report, Warner } from '../../../core/report.ts';
+import { sleep, withTimeout } from '../../../core/waiting/index.ts';
+import type { MemberProblemReason } from '../../../host/log/problems.ts';
+import { READY_TIMEOUT_MS } from '../../../host/log/ready.ts';
+import type { FileJournal } from '../../../storage/file/file-journal.ts';
+import { buildReport, withFrozenJournal } from '../../../storage/file/inspect.ts';
+import { nodeFileLayer } from '../../../storage/file/node-file-layer.ts';
+import { isJournalFile } from '../../../storage/file/recovery.ts';
 import type { ClusterCalls } from '../cluster/calls.ts';
 import type { Replica, ReplicaNode } from '../replica.ts';
 import { retryUntilDone, type RetryHandle } from './until-done.ts';

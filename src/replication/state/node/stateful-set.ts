@@ -1,11 +1,11 @@
 /** Derives a member's id and its peers' addresses from the name of its pod in a Kubernetes StatefulSet. */
 import { hostname } from 'node:os';
-import { readTextFile } from '../../../base/config/node/text-file.ts';
-import type { HostPort } from '../../../base/core/address.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { MAX_MEMBERS } from '../../../io/driver/members.ts';
+import type { HostPort } from '../../../core/address.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { readTextFile } from '../../../core/node/text-file.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { MAX_MEMBERS } from '../../../host/driver/members.ts';
 import { addressOf, firstPods, MAX_DOMAIN_LENGTH, ordinalOf, type PodSet } from '../stateful-set/set.ts';
 
 /**

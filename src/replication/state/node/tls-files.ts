@@ -2,15 +2,15 @@
 import { X509Certificate } from 'node:crypto';
 import { stat } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { readTextFile } from '../../../base/config/node/text-file.ts';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { INTERNALS } from '../../../base/core/copies.ts';
-import { normalizePem } from '../../../base/core/pem.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { type LogOptions, Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import type { TcpTransport } from '../../../io/transport/tcp.ts';
-import type { TlsOptions } from '../../../io/transport/tcp/tls-options.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { INTERNALS } from '../../../core/copies.ts';
+import { readTextFile } from '../../../core/node/text-file.ts';
+import { normalizePem } from '../../../core/pem.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { type LogOptions, Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
+import type { TcpTransport } from '../../../transport/tcp.ts';
+import type { TlsOptions } from '../../../transport/tcp/tls-options.ts';
 import { every } from '../every.ts';
 
 /** The paths of PEM files, by the TLS option that each holds. */

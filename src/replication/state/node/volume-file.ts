@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { readTextFile } from '../../../base/config/node/text-file.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { tryParseJson } from '../../../base/core/json.ts';
-import { withDescriptor } from '../../../io/storage/file/descriptors.ts';
-import { nodeFileLayer } from '../../../io/storage/file/node-file-layer.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { tryParseJson } from '../../../core/json.ts';
+import { readTextFile } from '../../../core/node/text-file.ts';
+import { withDescriptor } from '../../../storage/file/descriptors.ts';
+import { nodeFileLayer } from '../../../storage/file/node-file-layer.ts';
 import { parseVolume, type VolumeStore } from '../stateful-set/volume.ts';
 
 const NAME = 'stateful-set.json';

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { FollowerStatus } from '../../consensus/leader-log/node/status.ts';
-import type { ReplicatedLogStatus } from '../../log/replicated-log.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { ReplicatedLogStatus } from '../../../host/log/replicated-log.ts';
+import type { FollowerStatus } from '../../../raft/leader-log/node/status.ts';
 import { firstPods, hasMoved, isInitialMember, shouldVote, ordinalOf, type PodSet } from './set.ts';
 import { clusterOf, type InitialVolumes, type Volume } from './volume.ts';
 

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import {
   trySend,
   type Channel,
@@ -9,7 +9,7 @@ import {
   type SendQueue,
   type Transport,
   type TransportStatus,
-} from '../../../base/core/transport.ts';
+} from '../../../core/transport.ts';
 import { VOLUME_ID_LENGTH } from './volume.ts';
 
 /**

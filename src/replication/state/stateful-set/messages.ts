@@ -1,5 +1,5 @@
 /** The messages with which the pods of a Kubernetes StatefulSet coordinate, outside the consensus protocol. */
-import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
+import { isNodeId, type NodeId } from '../../../core/node-id.ts';
 import { MAX_DOMAIN_LENGTH } from './set.ts';
 import { parseVolume, type Volume } from './volume.ts';
 

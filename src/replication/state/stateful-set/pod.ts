@@ -2,17 +2,17 @@
  * Runs a cluster on a Kubernetes StatefulSet without an operator. The pods exchange heartbeats ("hellos"), bootstrap
  * the cluster once, and then add and remove members as pods come and go.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import type { Channel, Transport } from '../../../base/core/transport.ts';
-import { sleepInBackground, WakeablePause, withTimeout, Lifetime } from '../../../base/waiting/index.ts';
-import { setRedirect } from '../../../io/driver/member-addresses.ts';
-import { inOrder } from '../../../io/driver/members.ts';
-import { isSameDomain } from '../../../io/transport/stream/hello.ts';
-import type { MemberProblem } from '../../log/problems.ts';
-import type { MembershipManager } from '../../log/membership-manager.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../core/report.ts';
+import type { Channel, Transport } from '../../../core/transport.ts';
+import { sleepInBackground, WakeablePause, withTimeout, Lifetime } from '../../../core/waiting/index.ts';
+import { setRedirect } from '../../../host/driver/member-addresses.ts';
+import { inOrder } from '../../../host/driver/members.ts';
+import type { MembershipManager } from '../../../host/log/membership-manager.ts';
+import type { MemberProblem } from '../../../host/log/problems.ts';
+import { isSameDomain } from '../../../transport/stream/hello.ts';
 import { every } from '../every.ts';
 import {
   isFromOtherCluster,

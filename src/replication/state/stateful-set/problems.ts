@@ -2,10 +2,10 @@
  * Explains why a pod of a StatefulSet is not working. The founders are the cluster's initial members. A volume's
  * `founding` identifies its cluster, and is `null` while the volume is blank.
  */
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { PeerStatus } from '../../../base/core/transport.ts';
-import { seeRecoveryGuide } from '../../log/log-errors.ts';
-import type { MemberProblem } from '../../log/problems.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { PeerStatus } from '../../../core/transport.ts';
+import { seeRecoveryGuide } from '../../../host/log/log-errors.ts';
+import type { MemberProblem } from '../../../host/log/problems.ts';
 import { isNewcomer, isFromOtherCluster, type PodView } from './decisions.ts';
 import { firstPods, shouldVote } from './set.ts';
 

@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { MAX_MEMBERS, type Member } from '../../../io/driver/members.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { MAX_MEMBERS, type Member } from '../../../host/driver/members.ts';
 
 /** The settings shared by all pods of a StatefulSet. */
 export interface PodSet {

@@ -1,6 +1,6 @@
 /** Carries out the membership changes that the leader of a Kubernetes StatefulSet has decided on. */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import type { LeaderLogNode } from '../../consensus/leader-log/node/node.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import type { LeaderLogNode } from '../../../raft/leader-log/node/node.ts';
 import type { PodStep } from './decisions.ts';
 import { addressOf, type PodSet } from './set.ts';
 

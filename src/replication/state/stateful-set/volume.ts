@@ -2,7 +2,7 @@
  * Each pod of a Kubernetes StatefulSet labels its persistent volume with a random id. That lets the cluster tell a
  * restarted pod from one that came back under the same name without its data.
  */
-import { MAX_MEMBERS } from '../../../io/driver/members.ts';
+import { MAX_MEMBERS } from '../../../host/driver/members.ts';
 
 /**
  * The volume ids of the initial members at bootstrap, by ordinal. Empty if the cluster was bootstrapped without the

@@ -2,19 +2,19 @@
  * The primary runs commands before they are committed, and packs their changes and results into updates for the other
  * members to apply. `changes.during` runs code as a command, and `changes.takeBack` rolls that command back.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { crc32 } from '../../../base/core/crc32.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { CommittedCommand } from '../../log/state-machine.ts';
-import { parseSessionCommand } from '../../sessions/session-command.ts';
-import { OUT_OF_ORDER, type WrappedMachine } from '../../sessions/with-sessions.ts';
-import type { DueCall } from '../scheduler.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { CommittedCommand } from '../../../host/log/state-machine.ts';
+import { parseSessionCommand } from '../../../host/sessions/session-command.ts';
+import { OUT_OF_ORDER, type WrappedMachine } from '../../../host/sessions/with-sessions.ts';
 import { isRefused, toRefusal, type CommandAnswer, type CallResult, type Refusal } from '../call-result.ts';
 import type { ExpirySlot } from '../collections/timetable.ts';
 import { readCall, type StateCall } from '../command.ts';
 import type { StateContents } from '../contents.ts';
 import type { CollectionMachine } from '../machine.ts';
 import { ANNOUNCEMENT } from '../programs.ts';
+import type { DueCall } from '../scheduler.ts';
 import { SLOW_MS, type LostRuns, type SlowRun } from './lost-runs.ts';
 import { UpdateWriter, type Update } from './update.ts';
 

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import type { CollectionMachine } from '../machine.ts';
 import type { Peers } from '../peers.ts';
 import { UPDATES } from '../programs.ts';

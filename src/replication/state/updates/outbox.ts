@@ -2,8 +2,8 @@
  * Flow control for a primary's updates, which are the encoded changes of the commands that it ran. An epoch is one
  * member's period as the primary.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { proposalLostError, replacedError } from '../../log/log-errors.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { proposalLostError, replacedError } from '../../../host/log/log-errors.ts';
 import type { CommandAnswer } from '../call-result.ts';
 import { encodePart } from './update.ts';
 

@@ -2,10 +2,10 @@
  * Applies committed updates on every member. An update holds the changes of commands that the primary ran, and may be
  * split over several log entries, called parts. An epoch is one member's period as the primary.
  */
-import { joinBytes } from '../../../base/core/bytes.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { replacedError } from '../../log/log-errors.ts';
-import type { CommittedCommand } from '../../log/state-machine.ts';
+import { joinBytes } from '../../../core/bytes.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { replacedError } from '../../../host/log/log-errors.ts';
+import type { CommittedCommand } from '../../../host/log/state-machine.ts';
 import type { CommandAnswer, CallResult } from '../call-result.ts';
 import { redo, visit } from '../change-log.ts';
 import { readCall } from '../command.ts';

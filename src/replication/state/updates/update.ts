@@ -2,15 +2,15 @@
  * The format of updates. In a log of updates, only the primary runs commands, and it replicates their changes and
  * results. In a log of calls, every member runs each command. An epoch is one member's period as the primary.
  */
-import { ByteReader, ByteWriter } from '../../../base/codec/bytes.ts';
-import { messagePackCodec } from '../../../base/codec/messagepack.ts';
-import { joinBytes } from '../../../base/core/bytes.ts';
-import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { joinBytes } from '../../../core/bytes.ts';
+import { ByteReader, ByteWriter } from '../../../core/codec/bytes.ts';
+import { messagePackCodec } from '../../../core/codec/messagepack.ts';
+import { MalformedError, QuorateError } from '../../../core/errors.ts';
 import { isRefused, type CallResult } from '../call-result.ts';
 import { addChange, type ChangeList } from '../change-log.ts';
 import type { Collection } from '../collections/collection.ts';
-import { copyForStorage } from '../collections/stored-value.ts';
 import { checkStateKey, type StateKey } from '../collections/keys.ts';
+import { copyForStorage } from '../collections/stored-value.ts';
 import type { Store } from '../store.ts';
 import { readValue, writeValue } from '../values.ts';
 

@@ -2,10 +2,10 @@
  * A member that cannot run a watched query forwards the long poll to another member. To detect a lost request, it sends
  * periodic probes (`READ`), whose answers say which requests the other member still holds.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { withAnySignal } from '../../../base/waiting/index.ts';
-import type { RequestHooks } from '../../../io/requests/late-requests.ts';
-import type { RequestOptions } from '../../../io/requests/request.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { withAnySignal } from '../../../core/waiting/index.ts';
+import type { RequestHooks } from '../../../host/requests/late-requests.ts';
+import type { RequestOptions } from '../../../host/requests/request.ts';
 import { every } from '../every.ts';
 import { PROBE_MS, READ, WATCH_TIMEOUT_MS, type WatchRequest } from './protocol.ts';
 import { SentRounds } from './rounds.ts';

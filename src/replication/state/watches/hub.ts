@@ -2,11 +2,11 @@
  * The server side of watched queries. A client long-polls with a digest of the last result that it has, and is answered
  * when the query's result has a different digest.
  */
-import { ByteWriter } from '../../../base/codec/bytes.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { crc32 } from '../../../base/core/crc32.ts';
-import { hashBytes32 } from '../../../base/hashing/key.ts';
-import { Deadlines, onAbort, soon } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { ByteWriter } from '../../../core/codec/bytes.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { Deadlines, onAbort, soon } from '../../../core/waiting/index.ts';
+import { hashBytes32 } from '../../../hashing/key.ts';
 import type { ChangeVisitor } from '../change-log.ts';
 import { decodeCall } from '../command.ts';
 import type { CollectionMachine, ChangeObserver } from '../machine.ts';

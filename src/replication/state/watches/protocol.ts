@@ -2,7 +2,7 @@
  * The messages of watched queries. A client long-polls a member for a changed result, and meanwhile probes that member
  * periodically, to notice a dead member or a lost request.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import type { CallResult } from '../call-result.ts';
 
 /** A long poll: requests a query's answer as soon as it differs from the watch's last answer. */

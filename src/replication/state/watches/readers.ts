@@ -1,5 +1,5 @@
 /** Tracks what each watched query has read, so that a change reruns only the queries that it can affect. */
-import type { Key } from '../../../base/core/key.ts';
+import type { Key } from '../../../core/key.ts';
 import type { Collection } from '../collections/collection.ts';
 import {
   AFTER_ALL_KEYS,

@@ -1,4 +1,4 @@
-import { ResendError } from '../../sessions/route-errors.ts';
+import { ResendError } from '../../../host/sessions/route-errors.ts';
 import type { ReadAnswer } from './protocol.ts';
 
 /*

@@ -2,9 +2,9 @@
  * The client side of watched queries. Each watch long-polls a member with the digest of its last result. A periodic
  * probe (`READ`) detects a dead member or a lost request, and the polls are then sent again.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { Report, Reporter } from '../../../base/core/report.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import type { Report, Reporter } from '../../../core/report.ts';
 import {
   checkSignal,
   onAbort,
@@ -13,12 +13,12 @@ import {
   holdProcessUntil,
   withAnySignal,
   Lifetime,
-} from '../../../base/waiting/index.ts';
-import { checkCallOptions } from '../../../io/requests/call-options.ts';
-import type { RequestOptions } from '../../../io/requests/request.ts';
-import { withAttempts, type RetriedCall } from '../../sessions/attempts.ts';
-import { isWorthRepeating } from '../../sessions/retrying-call.ts';
-import { ResendError } from '../../sessions/route-errors.ts';
+} from '../../../core/waiting/index.ts';
+import { checkCallOptions } from '../../../host/requests/call-options.ts';
+import type { RequestOptions } from '../../../host/requests/request.ts';
+import { withAttempts, type RetriedCall } from '../../../host/sessions/attempts.ts';
+import { isWorthRepeating } from '../../../host/sessions/retrying-call.ts';
+import { ResendError } from '../../../host/sessions/route-errors.ts';
 import { unwrapResult } from '../call-result.ts';
 import { encodeCall } from '../command.ts';
 import type { AnyState, LocalQueries, PlainArguments } from '../define.ts';

@@ -1,5 +1,5 @@
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
 import { createDraft, type JobOptions } from '../../jobs/draft.ts';
 import type { WritableState } from '../../jobs/embedded/rows.ts';
 import type { JobsState } from '../../jobs/embedded/state.ts';

@@ -1,6 +1,6 @@
-import { isList } from '../../../base/core/members.ts';
-import { pickOptions } from '../../../base/core/options.ts';
-import type { LeaderRoute } from '../../../replication/sessions/leader-route.ts';
+import { isList } from '../../../core/members.ts';
+import { pickOptions } from '../../../core/options.ts';
+import type { LeaderRoute } from '../../../host/sessions/leader-route.ts';
 import {
   CLIENT_KEYS,
   openClientWith,

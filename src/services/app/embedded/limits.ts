@@ -2,9 +2,9 @@
  * The shared rate limits of an embedded app, as token buckets in replicated state. A bucket is stored as the time at
  * which it will be full again, so a full bucket needs no entry.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { sha256 } from '../../../base/core/system.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { sha256 } from '../../../core/system.ts';
 import type { Usage } from '../../../replication/state/capacity.ts';
 import { counter } from '../../../replication/state/collections/counter.ts';
 import { map } from '../../../replication/state/collections/map.ts';

@@ -2,9 +2,9 @@
  * Opens a member of an embedded app. Three replicas share one Raft node and log: a host replica, which owns the node,
  * and two guest replicas.
  */
-import { pickOptions } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
+import { pickOptions } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
 import { capacityOf } from '../../../replication/state/capacity.ts';
 import { CLIENT_KEYS } from '../../../replication/state/client.ts';
 import type { AnyState } from '../../../replication/state/define.ts';

@@ -1,5 +1,5 @@
-import { pickOptions } from '../../../base/core/options.ts';
-import { systemRandom, systemClock } from '../../../base/core/system.ts';
+import { pickOptions } from '../../../core/options.ts';
+import { systemRandom, systemClock } from '../../../core/system.ts';
 import type { PartClient, WithParts, WithPayloadLimit } from '../../../replication/state/client.ts';
 import type { AnyState, Calls } from '../../../replication/state/define.ts';
 import type {

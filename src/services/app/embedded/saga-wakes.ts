@@ -3,8 +3,8 @@
  * embedded app, the command that changes a saga also adds the wake to a ring buffer in the replicated state, which
  * coordinators watch.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { backOffMs, sleepInBackground } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { backOffMs, sleepInBackground } from '../../../core/waiting/index.ts';
 import type { PartClient } from '../../../replication/state/client.ts';
 import { counter } from '../../../replication/state/collections/counter.ts';
 import { map } from '../../../replication/state/collections/map.ts';

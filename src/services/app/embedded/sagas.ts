@@ -4,8 +4,8 @@
  *
  * A compacted saga stays in `rows` (all sagas) and `ended` (finished sagas by end time), and counts towards `sagaBytes`.
  */
-import { sum } from '../../../base/core/arithmetic.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
+import { sum } from '../../../core/arithmetic.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import type { Usage } from '../../../replication/state/capacity.ts';
 import { counter } from '../../../replication/state/collections/counter.ts';
 import { orderedMap } from '../../../replication/state/collections/ordered-map.ts';

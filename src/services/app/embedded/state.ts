@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { Reporter } from '../../../base/core/report.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { Reporter } from '../../../core/report.ts';
 import { checkClientSettings, type ClientSettings } from '../../../replication/state/client.ts';
 import { combineStates } from '../../../replication/state/combine.ts';
 import type { AnyState } from '../../../replication/state/define.ts';

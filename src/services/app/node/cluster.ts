@@ -1,17 +1,17 @@
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { pickOptions } from '../../../base/core/options.ts';
-import { MemoryJournal } from '../../../io/storage/memory.ts';
-import { MemoryNetwork } from '../../../io/transport/memory.ts';
-import { requireProtection } from '../../../io/transport/secrets.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { pickOptions } from '../../../core/options.ts';
 import { hostsOf } from '../../../replication/state/node/connect.ts';
 import { fromFiles } from '../../../replication/state/node/tls-files.ts';
+import { MemoryJournal } from '../../../storage/memory.ts';
+import { MemoryNetwork } from '../../../transport/memory.ts';
+import { requireProtection } from '../../../transport/secrets.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
 import { memorySegmentFiles } from '../../stream/embedded/files.ts';
 import type { AppEngine } from '../app.ts';
 import { openAppReplica } from '../embedded/member.ts';
+import type { ClusterLocation } from './location.ts';
 import { connectAppMembers, openAppMember } from './member.ts';
 import type { AppOptions } from './options.ts';
-import type { ClusterLocation } from './location.ts';
 
 /** Opens a member of the cluster that a URL names, or a client if the options name no member. */
 export function openClusterEngine(location: ClusterLocation, appOptions: AppOptions): Promise<AppEngine> {

@@ -2,25 +2,20 @@
 import { connect, type Socket } from 'node:net';
 import type * as Mysql from 'mysql2/promise';
 import type Pg from 'pg';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import {
-  exportsOf,
-  requireInstalled,
-  isNotInstalled,
-  missingPackageError,
-} from '../../../base/core/optional-package.ts';
-import { pickOptions } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
-import { checkServerOptions, type ServerOptions } from '../../../io/client/settings.ts';
-import { checkEngineTls } from '../../../io/client/tls.ts';
-import { borrowConnections, type Connections } from '../../../io/sql/table-access.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { mysqlDatabase, postgresConnector, postgresDatabase } from '../../../io/sql/drivers.ts';
-import { connectOnce, knownPoolOf, poolOf, shareOf } from '../../../io/sql/pools.ts';
-import { loadPostgres, PostgresClient } from '../../../io/sql/postgres-client.ts';
-import { readPostgresUrl } from '../../../io/sql/postgres-url.ts';
-import { checkMysqlSsl, parametersOf, readUrlTls, withoutVerificationFlags } from '../../../io/sql/url-tls.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { exportsOf, requireInstalled, isNotInstalled, missingPackageError } from '../../../core/optional-package.ts';
+import { pickOptions } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
+import { checkServerOptions, type ServerOptions } from '../../../engines/client/settings.ts';
+import { checkEngineTls } from '../../../engines/client/tls.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { mysqlDatabase, postgresConnector, postgresDatabase } from '../../../engines/sql/drivers.ts';
+import { connectOnce, knownPoolOf, poolOf, shareOf } from '../../../engines/sql/pools.ts';
+import { loadPostgres, PostgresClient } from '../../../engines/sql/postgres-client.ts';
+import { readPostgresUrl } from '../../../engines/sql/postgres-url.ts';
+import { borrowConnections, type Connections } from '../../../engines/sql/table-access.ts';
+import { checkMysqlSsl, parametersOf, readUrlTls, withoutVerificationFlags } from '../../../engines/sql/url-tls.ts';
 import { openConnections } from '../../engine-client/postgres.ts';
 import { createPgPool, readPgTls } from './pg-pool.ts';
 import { PoolSockets } from './pool-sockets.ts';

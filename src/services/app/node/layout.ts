@@ -1,13 +1,12 @@
 /**
- * Determines which schemas hold an app's tables, by the rule of `io/sql/locate.ts`, and which kind of key-value store
+ * Determines which schemas hold an app's tables, by the rule of `engines/sql/locate.ts`, and which kind of key-value store
  * the app uses. On PostgreSQL the store is either that of `connectPostgres`, or the plain tables of `sqlStore`.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { Warner } from '../../../base/core/report.ts';
-import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.ts';
-import { localBounds, type Database } from '../../../io/sql/database.ts';
-import { classifySqlError } from '../../../io/sql/errors.ts';
-import { lostDataError } from '../../../io/sql/format.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { Warner } from '../../../core/report.ts';
+import { localBounds, type Database } from '../../../engines/sql/database.ts';
+import { classifySqlError } from '../../../engines/sql/errors.ts';
+import { lostDataError } from '../../../engines/sql/format.ts';
 import {
   ambiguousTableError,
   APP_SCHEMA,
@@ -18,9 +17,10 @@ import {
   qualifierIn,
   schemaHas,
   type Schema,
-} from '../../../io/sql/locate.ts';
-import { readPostgresUrl } from '../../../io/sql/postgres-url.ts';
-import type { Query } from '../../../io/sql/query.ts';
+} from '../../../engines/sql/locate.ts';
+import { readPostgresUrl } from '../../../engines/sql/postgres-url.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { SET_IDLE_TIMEOUT } from '../../../engines/sql/table-access.ts';
 import { createSchemaSql } from '../../coordination/postgres/schema.ts';
 import { storeSchemaOf } from '../../coordination/sql/tables.ts';
 import { appTableNames, type ServerLocation } from './location.ts';

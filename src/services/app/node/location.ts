@@ -1,9 +1,9 @@
 /** Parses the URL given to `openApp` into a location: the engine, and the settings needed to reach it. */
-import { parseAddress } from '../../../base/core/address.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNodeId } from '../../../base/core/node-id.ts';
-import type { EngineTlsOptions } from '../../../io/client/tls.ts';
-import type { Database } from '../../../io/sql/database.ts';
+import { parseAddress } from '../../../core/address.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNodeId } from '../../../core/node-id.ts';
+import type { EngineTlsOptions } from '../../../engines/client/tls.ts';
+import type { Database } from '../../../engines/sql/database.ts';
 import { URL_ARGUMENT, driverUrl, readStoreUrl, shownScheme, type StoreUrl, type UrlSource } from './url.ts';
 
 /** The members of an embedded cluster. */

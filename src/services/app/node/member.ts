@@ -1,10 +1,10 @@
-import { Lifetime } from '../../../base/waiting/index.ts';
-import { checkDirectory } from '../../../io/storage/file/options.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { fetchBackup, type BackupCall } from '../../../replication/state/node/backup.ts';
 import { openClientTransport, type ConnectOptions } from '../../../replication/state/node/connect.ts';
 import { openMemberOn, pickMemberOptions, type MemberOptions } from '../../../replication/state/node/member.ts';
 import type { InStatefulSet } from '../../../replication/state/node/stateful-set.ts';
+import { checkDirectory } from '../../../storage/file/options.ts';
 import { defaultMaxBytes } from '../../coordination/node/heap.ts';
 import { nodeCryptography } from '../../stream/node/cryptography.ts';
 import { DirectoryFiles } from '../../stream/node/files.ts';

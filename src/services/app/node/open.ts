@@ -1,14 +1,12 @@
-import { Lifetime } from '../../../base/waiting/index.ts';
-import { refuseListedSagas } from '../../transaction/coordinator/options.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
-import type { Database } from '../../../io/sql/database.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { closeOnSignals } from '../../../core/waiting/close-on-signals.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import type { Database } from '../../../engines/sql/database.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
+import { refuseListedSagas } from '../../transaction/coordinator/options.ts';
 import type { App, AppEngine, RunningApp } from '../app.ts';
 import { createApp } from '../create-app.ts';
-import { waitForServer } from './wait-for-server.ts';
-import { APP_KEYS, type AppOptions, type DatabaseAppOptions } from './options.ts';
 import {
   parseDatabaseLocation,
   readAppUrl,
@@ -16,6 +14,8 @@ import {
   type DatabaseLocation,
   type ServerLocation,
 } from './location.ts';
+import { APP_KEYS, type AppOptions, type DatabaseAppOptions } from './options.ts';
+import { waitForServer } from './wait-for-server.ts';
 import '../embedded/add-job-type.ts';
 
 /**

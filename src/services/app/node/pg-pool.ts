@@ -1,9 +1,9 @@
 /** Creates an app's PostgreSQL pool with the `pg` driver, and supports URL features that the driver lacks. */
 import type Pg from 'pg';
-import { reasonOf } from '../../../base/core/reason.ts';
-import type { EngineTls } from '../../../io/client/tls.ts';
-import { isRefusedLogin } from '../../../io/sql/errors.ts';
-import { splitHosts } from '../../../io/sql/postgres-url.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import type { EngineTls } from '../../../engines/client/tls.ts';
+import { isRefusedLogin } from '../../../engines/sql/errors.ts';
+import { splitHosts } from '../../../engines/sql/postgres-url.ts';
 import {
   forcesVerification,
   hasVerificationFlag,
@@ -11,7 +11,7 @@ import {
   readUrlTls,
   unenforcedError,
   type SecuredUrl,
-} from '../../../io/sql/url-tls.ts';
+} from '../../../engines/sql/url-tls.ts';
 
 /**
  * Whether the URL or environment has TLS settings that `pg` interprets itself. These are left to `pg`: it verifies

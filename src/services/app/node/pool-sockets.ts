@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
-import { sum } from '../../../base/core/arithmetic.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
-import { CLOSE_MS, DRAIN_MS } from '../../../base/waiting/work.ts';
+import { sum } from '../../../core/arithmetic.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { systemClock } from '../../../core/system.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
+import { CLOSE_MS, DRAIN_MS } from '../../../core/waiting/work.ts';
 
 const PROBE_AFTER_MS = 2 * CLOSE_MS;
 

@@ -1,7 +1,7 @@
-import { pickOptions } from '../../../base/core/options.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
-import { loadRedis, type RedisClient } from '../../../io/redis/connection.ts';
-import { checkScriptOptions, ScriptClient, type ScriptSettings } from '../../../io/redis/script-client.ts';
+import { pickOptions } from '../../../core/options.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import { loadRedis, type RedisClient } from '../../../engines/redis/connection.ts';
+import { checkScriptOptions, ScriptClient, type ScriptSettings } from '../../../engines/redis/script-client.ts';
 import { RedisRateLimiter } from '../../../traffic/resilience/fleet/redis-rate-limiter.ts';
 import { connectRedis } from '../../coordination/redis/connect.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
@@ -9,8 +9,8 @@ import { connectRedisJobs } from '../../jobs/redis/connect.ts';
 import { connectRedisStreams } from '../../stream/redis/connect.ts';
 import { COMMON_KEYS, type AppEngine } from '../app.ts';
 import { createEngineCloser } from '../closer.ts';
-import type { AppOptions } from './options.ts';
 import type { ServerLocation } from './location.ts';
+import type { AppOptions } from './options.ts';
 
 /** Opens all parts that Redis supports. */
 export async function openRedis(location: ServerLocation, options: AppOptions): Promise<AppEngine> {

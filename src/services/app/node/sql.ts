@@ -1,14 +1,14 @@
-import { INTERNALS } from '../../../base/core/copies.ts';
-import { checkNumber, pickOptions } from '../../../base/core/options.ts';
-import { Reporter } from '../../../base/core/report.ts';
-import { withTimeout, Lifetime } from '../../../base/waiting/index.ts';
-import { borrowConnections, engineError, type Connections } from '../../../io/sql/table-access.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { prepareTables } from '../../../io/sql/format.ts';
-import { qualifierIn } from '../../../io/sql/locate.ts';
-import { knownPoolOf, shareOf } from '../../../io/sql/pools.ts';
-import { withSeparateShare, scopeToCall } from '../../../io/sql/pool-share.ts';
-import { betweenUserStatements } from '../../../io/sql/sqlite-turns.ts';
+import { INTERNALS } from '../../../core/copies.ts';
+import { checkNumber, pickOptions } from '../../../core/options.ts';
+import { Reporter } from '../../../core/report.ts';
+import { withTimeout, Lifetime } from '../../../core/waiting/index.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { prepareTables } from '../../../engines/sql/format.ts';
+import { qualifierIn } from '../../../engines/sql/locate.ts';
+import { withSeparateShare, scopeToCall } from '../../../engines/sql/pool-share.ts';
+import { knownPoolOf, shareOf } from '../../../engines/sql/pools.ts';
+import { betweenUserStatements } from '../../../engines/sql/sqlite-turns.ts';
+import { borrowConnections, engineError, type Connections } from '../../../engines/sql/table-access.ts';
 import { SqlRateLimiter } from '../../../traffic/resilience/fleet/sql-rate-limiter.ts';
 import { limitTable } from '../../../traffic/resilience/fleet/sql-store.ts';
 import { postgresStoreOn } from '../../coordination/postgres/connect.ts';
@@ -21,8 +21,8 @@ import { COMMON_KEYS, type AppEngine } from '../app.ts';
 import { createEngineCloser } from '../closer.ts';
 import { allowExtraConnections, openPool } from './databases.ts';
 import { parseTableNaming, prepareLayout, type TableNaming, type AppPartName } from './layout.ts';
-import type { AppOptions } from './options.ts';
 import { appTableNames, type DatabaseLocation, type ServerLocation } from './location.ts';
+import type { AppOptions } from './options.ts';
 import { URL_ARGUMENT } from './url.ts';
 
 /** The smallest allowed pool: one connection for sagas, one for lease renewals, and two for all other calls. */

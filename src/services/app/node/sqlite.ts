@@ -5,16 +5,21 @@
 import { existsSync, statSync } from 'node:fs';
 import nodeModule from 'node:module'; // a named import could clash with a bundler's `createRequire`
 import { dirname, sep } from 'node:path';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { requireInstalled, missingPackageError } from '../../../base/core/optional-package.ts';
-import { pickOptions } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
-import { borrowConnections } from '../../../io/sql/table-access.ts';
-import { sqliteDatabase, sqliteDatabaseOn, type DatabaseSettings, type SqliteHandle } from '../../../io/sql/drivers.ts';
-import type { DriverQuery } from '../../../io/sql/query.ts';
-import { sqliteQuery } from '../../../io/sql/sqlite-query.ts';
-import type { HandleSource } from '../../../io/sql/sqlite-turns.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { requireInstalled, missingPackageError } from '../../../core/optional-package.ts';
+import { pickOptions } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import {
+  sqliteDatabase,
+  sqliteDatabaseOn,
+  type DatabaseSettings,
+  type SqliteHandle,
+} from '../../../engines/sql/drivers.ts';
+import type { DriverQuery } from '../../../engines/sql/query.ts';
+import { sqliteQuery } from '../../../engines/sql/sqlite-query.ts';
+import type { HandleSource } from '../../../engines/sql/sqlite-turns.ts';
+import { borrowConnections } from '../../../engines/sql/table-access.ts';
 import type { Drivers, OpenDatabase, OpenedDatabase } from './databases.ts';
 
 /** Forces a read, since opening a handle touches neither the file nor its write-ahead log. */

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
-import { readTextFile } from '../../../base/config/node/text-file.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import type { EngineTlsOptions } from '../../../io/client/tls.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { readTextFile } from '../../../core/node/text-file.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import type { EngineTlsOptions } from '../../../engines/client/tls.ts';
 import type { TlsFiles } from '../../../replication/state/node/tls-files.ts';
 
 /** Where a URL was given, for error messages. */

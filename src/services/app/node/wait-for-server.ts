@@ -1,9 +1,9 @@
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { causesOf } from '../../../base/core/reason.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { retryTemporary } from '../../../base/waiting/index.ts';
-import { isPermanent, isRefusedLogin } from '../../../io/sql/errors.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { causesOf } from '../../../core/reason.ts';
+import { systemClock } from '../../../core/system.ts';
+import { retryTemporary } from '../../../core/waiting/index.ts';
+import { isPermanent, isRefusedLogin } from '../../../engines/sql/errors.ts';
 import type { AppOptions } from './options.ts';
 
 const BACKOFF = { backoffMs: 100, maxBackoffMs: 1000 };

@@ -1,6 +1,6 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { withAnySignal } from '../../../base/waiting/index.ts';
-import { EngineCalls } from '../../../io/client/engine-calls.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { withAnySignal } from '../../../core/waiting/index.ts';
+import { EngineCalls } from '../../../engines/client/engine-calls.ts';
 import { Endpoints } from '../requests/endpoints.ts';
 import { networkError, readAnswerText } from '../requests/fetch.ts';
 import type { HttpSettings } from '../requests/settings.ts';

@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
 import type { Fetch } from '../requests/fetch.ts';
 import { checkHttpOptions } from '../requests/settings.ts';
 import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.ts';

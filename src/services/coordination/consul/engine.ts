@@ -2,9 +2,9 @@
  * Implements the coordination store on Consul's key-value API. Each write is one Consul transaction, which checks the
  * write's conditions and then changes the key.
  */
-import { toBase64 } from '../../../base/core/binary-text.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import { toBase64 } from '../../../core/binary-text.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
 import type { Entry } from '../entry.ts';
 import { conflictError, notHeldError } from '../errors.ts';

@@ -1,6 +1,6 @@
 /** Converts Consul's error responses to `QuorateError`s. */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { tagServerError, unavailableError } from '../../../io/client/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { tagServerError, unavailableError } from '../../../engines/client/errors.ts';
 import { SessionLostError } from '../errors.ts';
 
 /**

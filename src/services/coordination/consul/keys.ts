@@ -1,4 +1,4 @@
-import { encoder } from '../../../base/core/utf8.ts';
+import { encoder } from '../../../core/utf8.ts';
 import { decoder } from '../entry.ts';
 
 const SLASH = 0x2f;

@@ -1,4 +1,4 @@
-import { unavailableError } from '../../../io/client/errors.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import { StoredEntry, type Entry } from '../entry.ts';
 import type { Listing } from '../store.ts';
 import { WAIT_MS, type ConsulClient, type ConsulPair } from './client.ts';

@@ -1,6 +1,6 @@
-import { isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
-import { Slots } from '../../../base/waiting/index.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import { isQuorateError, OverloadedError } from '../../../core/errors.ts';
+import { Slots } from '../../../core/waiting/index.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 
 /** The maximum number of queued requests per limiter. */
 export const MAX_QUEUED = 10_000;

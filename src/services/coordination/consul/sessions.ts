@@ -1,6 +1,6 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { systemRandom } from '../../../base/core/system.ts';
-import { hasServerErrorTag, nullOnError } from '../../../io/client/errors.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { systemRandom } from '../../../core/system.ts';
+import { hasServerErrorTag, nullOnError } from '../../../engines/client/errors.ts';
 import type { EngineSession } from '../engine.ts';
 import type { ConsulClient, ConsulSettings } from './client.ts';
 

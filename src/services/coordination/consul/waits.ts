@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { sleepInBackground, unlessAborted } from '../../../base/waiting/index.ts';
-import { outsideTrace } from '../../../io/requests/traced.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { sleepInBackground, unlessAborted } from '../../../core/waiting/index.ts';
+import { outsideTrace } from '../../../host/requests/traced.ts';
 import type { Entry } from '../entry.ts';
 import type { Listing } from '../store.ts';
 import { MAX_WAIT_MS } from './client.ts';

@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { systemRandom } from '../../../base/core/system.ts';
-import { nullOnError } from '../../../io/client/errors.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { systemRandom } from '../../../core/system.ts';
+import { nullOnError } from '../../../engines/client/errors.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { CallSettings } from '../../../replication/state/caller.ts';
 import type { WithRouteSignal, WithPayloadLimit } from '../../../replication/state/client.ts';
 import type { Calls } from '../../../replication/state/define.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import type { Peers } from '../../../replication/state/peers.ts';
 
 /** The name of the request that asks a member for the URLs at which it serves etcd clients. */

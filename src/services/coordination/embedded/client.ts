@@ -1,9 +1,9 @@
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import type { ReportOptions } from '../../../base/core/report.ts';
-import { systemRandom, systemClock } from '../../../base/core/system.ts';
-import { retryTemporary } from '../../../base/waiting/index.ts';
-import { CALL, withAttempts } from '../../../replication/sessions/attempts.ts';
-import { isWorthRepeating } from '../../../replication/sessions/retrying-call.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import type { ReportOptions } from '../../../core/report.ts';
+import { systemRandom, systemClock } from '../../../core/system.ts';
+import { retryTemporary } from '../../../core/waiting/index.ts';
+import { CALL, withAttempts } from '../../../host/sessions/attempts.ts';
+import { isWorthRepeating } from '../../../host/sessions/retrying-call.ts';
 import {
   CLIENT_KEYS,
   openClient,

@@ -1,6 +1,6 @@
-import { fromBinary, keyText, toBinary } from '../../../base/core/binary-text.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { fromBinary, keyText, toBinary } from '../../../core/binary-text.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
 import type { Calls } from '../../../replication/state/define.ts';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
 import { StoredEntry, type Entry } from '../entry.ts';

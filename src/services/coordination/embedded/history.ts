@@ -2,7 +2,7 @@
  * The change history of the embedded store. For each recent revision it records which keys changed and their previous
  * rows, so that watches can catch up and reads can see an earlier revision.
  */
-import { NumberMap } from '../../../base/collections/number-map.ts';
+import { NumberMap } from '../../../core/collections/number-map.ts';
 import type { CollectionKind } from '../../../replication/state/collections/collection.ts';
 import type { Row } from './rows.ts';
 

@@ -2,7 +2,7 @@
  * Limits how many bytes of writes are in flight. Writes are sorted by size into separate queues (lanes), so that large
  * writes do not delay small ones.
  */
-import { onAbort } from '../../../base/waiting/index.ts';
+import { onAbort } from '../../../core/waiting/index.ts';
 
 /** Writes of up to this many bytes start at once, without being queued. */
 export const TINY_BYTES = 4096;

@@ -1,11 +1,11 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { Deadlines, retryForever, onLeaseSkip, Lifetime } from '../../../base/waiting/index.ts';
-import { throttleReports } from '../../../io/client/errors.ts';
-import { NotLeaderError } from '../../../replication/log/log-errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Report } from '../../../core/report.ts';
+import { Deadlines, retryForever, onLeaseSkip, Lifetime } from '../../../core/waiting/index.ts';
+import { throttleReports } from '../../../engines/client/errors.ts';
+import { NotLeaderError } from '../../../host/log/log-errors.ts';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.ts';
-import type { storeState } from './state.ts';
 import type { MaintenanceCalls } from './maintenance.ts';
+import type { storeState } from './state.ts';
 
 /** Options of {@link LeaseKeeper}. */
 export interface LeaseKeeperOptions {

@@ -1,5 +1,5 @@
-import { resultOf } from '../../../replication/sessions/answer.ts';
-import { plainCommand } from '../../../replication/sessions/session-command.ts';
+import { resultOf } from '../../../host/sessions/answer.ts';
+import { plainCommand } from '../../../host/sessions/session-command.ts';
 import { unwrapResult } from '../../../replication/state/call-result.ts';
 import { withTimestamp } from '../../../replication/state/calls/stamp.ts';
 import { encodeCall } from '../../../replication/state/command.ts';

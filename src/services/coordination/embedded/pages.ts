@@ -2,7 +2,7 @@
  * Splits large listings and watch responses into pages that fit in one message. Members produce the pages, and clients
  * fetch and reassemble them.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
 import type { WithPayloadLimit } from '../../../replication/state/client.ts';
 import { ROW_BYTES } from './history.ts';
 import { rowsAt, type Change, type KeyRow, type RangeRequest, type RangeResult } from './read.ts';

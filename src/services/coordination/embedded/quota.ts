@@ -2,9 +2,9 @@
  * Enforces the size limit of an embedded store. Before the leader proposes a command, it estimates how many bytes the
  * command adds, and reserves them until the command completes. A command that does not fit is rejected.
  */
-import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber } from '../../../base/core/options.ts';
-import { parseSessionCommand } from '../../../replication/sessions/session-command.ts';
+import { OverloadedError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { parseSessionCommand } from '../../../host/sessions/session-command.ts';
 import { splitBatch } from '../../../replication/state/batch.ts';
 import type { CommandAnswer } from '../../../replication/state/call-result.ts';
 import type { StateCall } from '../../../replication/state/command.ts';

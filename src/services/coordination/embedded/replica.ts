@@ -2,14 +2,14 @@
  * Opens a member of an embedded store: a replica of the store's state, together with the service that handles watches,
  * lease expiry and the size limit.
  */
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { withTimeout } from '../../../base/waiting/index.ts';
-import { NotLeaderError } from '../../../replication/log/log-errors.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { type ReportOptions, Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
+import { withTimeout } from '../../../core/waiting/index.ts';
+import { NotLeaderError } from '../../../host/log/log-errors.ts';
 import { capacityOf } from '../../../replication/state/capacity.ts';
-import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { WithRouteSignal } from '../../../replication/state/client.ts';
+import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import {
   LOG_REPLICA_KEYS,
   openReplica,
@@ -23,9 +23,9 @@ import {
 } from '../../../replication/state/replica.ts';
 import type { CoordinationStore } from '../store.ts';
 import { createEmbeddedStore, createLeaseGranter, type StoreAccess } from './access.ts';
+import { checkMaxBytes, type StoreLimits } from './quota.ts';
 import { skipToRevision } from './restored.ts';
 import { minBytesOf } from './result-size.ts';
-import { checkMaxBytes, type StoreLimits } from './quota.ts';
 import { StoreService, type StoreContents, type StoreResource, type StoreStatus } from './service.ts';
 import { overheadBudget, SizeLimit, type HeapHeadroom } from './size-limit.ts';
 import { storeState } from './state.ts';

@@ -1,4 +1,4 @@
-import type { Warner } from '../../../base/core/report.ts';
+import type { Warner } from '../../../core/report.ts';
 import { MAX_BYTES } from './write.ts';
 
 /** Returns how many more bytes of heap the process may use. */

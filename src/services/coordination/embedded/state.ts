@@ -2,7 +2,7 @@
  * The replicated state machine of the embedded store: its commands, followed by its queries. Each key holds a row, the
  * tuple `[value, created, modified, version, lease]`.
  */
-import { assertInvariant } from '../../../base/core/invariant.ts';
+import { assertInvariant } from '../../../core/invariant.ts';
 import { defineBuiltInState } from '../../../replication/state/define.ts';
 import { readPage, type PageRequest } from './pages.ts';
 import {

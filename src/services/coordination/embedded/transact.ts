@@ -2,10 +2,10 @@
  * The public API for multi-key transactions and historical reads, which only embedded stores support. Historical
  * listings are fetched in pages that fit the client's payload limit (`roomBytes`).
  */
-import { toBinary } from '../../../base/core/binary-text.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { toBinary } from '../../../core/binary-text.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { warnerFor } from '../background.ts';
 import { checkKey, checkPrefix, checkRevision, checkSession, checkValue } from '../checks.ts';
 import type { Entry } from '../entry.ts';

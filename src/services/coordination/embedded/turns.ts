@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { soon } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { soon } from '../../../core/waiting/index.ts';
 
 /**
  * Returns a function that yields to the event loop. Concurrent callers resume one per event loop iteration, because

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { OverloadedError } from '../../../base/core/errors.ts';
-import { Deadlines, onAbort } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { OverloadedError } from '../../../core/errors.ts';
+import { Deadlines, onAbort } from '../../../core/waiting/index.ts';
 import type { LocalQueries } from '../../../replication/state/define.ts';
 import { RangeIndex } from './range-index.ts';
 import type { Change, KeyRange } from './read.ts';

@@ -1,4 +1,4 @@
-import { assertInvariant } from '../../../base/core/invariant.ts';
+import { assertInvariant } from '../../../core/invariant.ts';
 import { ROW_BYTES } from './history.ts';
 import { FIRST_REVISION, headOf, rangeOf, ROW_FIELDS, type Row, type WritableStore } from './rows.ts';
 

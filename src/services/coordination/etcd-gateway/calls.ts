@@ -1,15 +1,15 @@
-import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { withTimeout } from '../../../base/waiting/index.ts';
+import { OverloadedError, QuorateError } from '../../../core/errors.ts';
+import { withTimeout } from '../../../core/waiting/index.ts';
 import { accessOf, type StoreAccess, type StoreCalls } from '../embedded/access.ts';
 import { lanesBySize, TINY_BYTES } from '../embedded/lanes.ts';
 import { FIRST_REVISION } from '../embedded/rows.ts';
 import type { Operation } from '../embedded/transaction.ts';
 import type { CoordinationStore } from '../store.ts';
-import { responseAt, fromOperation, fromRange, fromTransaction, type EtcdResponse } from './responses.ts';
 import { checkBytes } from './checks.ts';
 import type { Fields } from './fields.ts';
 import { readThrottled } from './ranges.ts';
 import { toDelete, toPut, toRangeRequest, toTransaction } from './requests.ts';
+import { responseAt, fromOperation, fromRange, fromTransaction, type EtcdResponse } from './responses.ts';
 import { checkReadable, compactionRevision, runTransaction } from './transactions.ts';
 import { WatchFeed } from './watch-feed.ts';
 

@@ -1,7 +1,7 @@
 /**
  * Applies etcd's limits to the transactions that the gateway receives, so that it rejects the same requests as etcd.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { isInRange, type KeyRange } from '../embedded/read.ts';
 import { MAX_OPERATIONS, type Operation, type Transaction } from '../embedded/transaction.ts';
 import { malformed } from './errors.ts';

@@ -1,6 +1,6 @@
 /** Creates the errors of the etcd gateway, and maps the store's errors to etcd's gRPC status codes and messages. */
-import { meaningOf } from '../../../base/core/error-meaning.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
+import { meaningOf } from '../../../core/error-meaning.ts';
+import { QuorateError } from '../../../core/errors.ts';
 
 /** Creates the `malformed` error for an invalid request. */
 export function malformed(message: string): QuorateError {

@@ -2,23 +2,23 @@
  * Serves etcd's JSON API over HTTP from an embedded store: checks each request, routes it by path, and converts errors
  * to etcd's format.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { decoder } from '../../../base/core/utf8.ts';
-import { linkAbort } from '../../../base/waiting/index.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { decoder } from '../../../core/utf8.ts';
+import { linkAbort } from '../../../core/waiting/index.ts';
 import { hostOf } from '../../../traffic/http/cross-site.ts';
 import { MessageMemory } from '../../../traffic/rpc/memory.ts';
 import type { CoordinationStore } from '../store.ts';
-import type { EtcdResponse } from './responses.ts';
 import { EtcdCalls } from './calls.ts';
 import { MAX_REQUEST_BYTES } from './checks.ts';
 import { malformed, toEtcdRefusal } from './errors.ts';
 import type { Fields } from './fields.ts';
-import { RequestGuard, type GatewayOptions } from './request-guard.ts';
-import { JsonFields, parseObjects } from './json.ts';
 import { JsonCall } from './json-call.ts';
+import { JsonFields, parseObjects } from './json.ts';
 import { etcdMethods, type Caller, type Method, type Methods } from './methods.ts';
+import { RequestGuard, type GatewayOptions } from './request-guard.ts';
 import { toWatchRequest, type WatchStreamRequest } from './requests.ts';
+import type { EtcdResponse } from './responses.ts';
 import { WatchStream } from './watch-stream.ts';
 
 /** The request handler of the etcd gateway, for an HTTP server. */

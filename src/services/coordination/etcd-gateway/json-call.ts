@@ -1,11 +1,11 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { encoder } from '../../../base/core/utf8.ts';
-import { onAbort, soon } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { encoder } from '../../../core/utf8.ts';
+import { onAbort, soon } from '../../../core/waiting/index.ts';
 import { SMALL_BYTES } from '../../../traffic/rpc/budget.ts';
 import { BodyMessages, wholeBody } from '../../../traffic/rpc/http/bodies.ts';
 import { buffersFullError, InputQuota, type MessageMemory } from '../../../traffic/rpc/memory.ts';
-import { sizeOf, type EtcdResponse } from './responses.ts';
 import { jsonParts, toJson } from './json.ts';
+import { sizeOf, type EtcdResponse } from './responses.ts';
 import type { WatchFeed } from './watch-feed.ts';
 
 const HEADERS = { 'content-type': 'application/json' };

@@ -1,8 +1,8 @@
 /* eslint-disable no-restricted-syntax -- the store's bytes are binary strings, which `btoa` and `atob` convert directly */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { sizeOf } from './responses.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { malformed } from './errors.ts';
 import { Fields } from './fields.ts';
+import { sizeOf } from './responses.ts';
 
 /** The fields of a JSON request. Protobuf's JSON mapping allows both snake_case and camelCase names. */
 export class JsonFields extends Fields {

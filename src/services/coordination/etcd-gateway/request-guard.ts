@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { AllowedHosts } from '../../../traffic/http/allowed-hosts.ts';
 import { checkOrigin, hostOf, isFromBrowser } from '../../../traffic/http/cross-site.ts';
 import { Tokens, type Token } from '../../../traffic/http/tokens.ts';

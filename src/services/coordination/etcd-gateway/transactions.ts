@@ -1,5 +1,5 @@
-import { QuorateError } from '../../../base/core/errors.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import type { StoreCalls } from '../embedded/access.ts';
 import type { KeyRow } from '../embedded/read.ts';
 import { FIRST_REVISION, ROW_FIELDS, type Head } from '../embedded/rows.ts';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { nullOnError } from '../../../io/client/errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { nullOnError } from '../../../engines/client/errors.ts';
 import { createStoreReporter, WATCH_FAILED } from '../background.ts';
 import { accessOf, type StoreAccess } from '../embedded/access.ts';
 import { RangeIndex } from '../embedded/range-index.ts';

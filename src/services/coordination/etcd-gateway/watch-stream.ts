@@ -2,13 +2,13 @@
  * Implements etcd's Watch stream, on which one client creates and cancels many watches. Watches that are caught up
  * receive events from the server's shared `WatchFeed`; lagging watches read the store's history.
  */
-import { linkAbort, onAbort, WakeablePause } from '../../../base/waiting/index.ts';
+import { linkAbort, onAbort, WakeablePause } from '../../../core/waiting/index.ts';
 import { ROW_BYTES } from '../embedded/history.ts';
 import { PAGE_BYTES } from '../embedded/pages.ts';
 import { FIRST_REVISION, type Head, type Row } from '../embedded/rows.ts';
 import { WATCH_MS } from '../embedded/watch-hub.ts';
-import { responseAt, type EtcdResponse } from './responses.ts';
 import type { WatchSpec, WatchStreamRequest } from './requests.ts';
+import { responseAt, type EtcdResponse } from './responses.ts';
 import { compactionRevision } from './transactions.ts';
 import { firstPage, fragmentsOf, fromEvent, type EventPage } from './watch-events.ts';
 import {

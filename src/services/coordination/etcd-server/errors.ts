@@ -1,9 +1,9 @@
 /** The errors that the etcd gRPC server sends to its clients. */
-import { meaningOf } from '../../../base/core/error-meaning.ts';
-import { isQuorateError, type Outcome } from '../../../base/core/errors.ts';
-import { RequestError } from '../../../io/requests/request.ts';
-import { toEtcdRefusal } from '../etcd-gateway/errors.ts';
+import { meaningOf } from '../../../core/error-meaning.ts';
+import { isQuorateError, type Outcome } from '../../../core/errors.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import { STATUSES } from '../../../traffic/rpc/status.ts';
+import { toEtcdRefusal } from '../etcd-gateway/errors.ts';
 
 /** The gRPC status code for a bad request. */
 export const INVALID_ARGUMENT = 3;

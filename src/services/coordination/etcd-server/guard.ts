@@ -1,5 +1,5 @@
 /** Access checks for calls to the etcd gRPC server. */
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import type { CallContext } from '../../../traffic/rpc/call-context.ts';
 import type { Metadata } from '../../../traffic/rpc/metadata.ts';
 import type { Middleware } from '../../../traffic/rpc/middleware.ts';

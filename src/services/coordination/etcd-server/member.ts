@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
-import { formatAddress, isLoopback, type HostPort } from '../../../base/core/address.ts';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { soon } from '../../../base/waiting/index.ts';
-import type { ReplicatedLogStatus } from '../../../replication/log/replicated-log.ts';
+import { formatAddress, isLoopback, type HostPort } from '../../../core/address.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { soon } from '../../../core/waiting/index.ts';
+import type { ReplicatedLogStatus } from '../../../host/log/replicated-log.ts';
 import type { ReplicaNode } from '../../../replication/state/replica.ts';
 import type { ClientUrls } from '../embedded/client-urls.ts';
 import type { StoreMember } from '../embedded/replica.ts';
-import type { EtcdResponse } from '../etcd-gateway/responses.ts';
 import type { Caller, MemberHandlers } from '../etcd-gateway/methods.ts';
+import type { EtcdResponse } from '../etcd-gateway/responses.ts';
 import { NO_LEADER, noLeaderError } from './errors.ts';
 
 /**

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { linkAbort, WakeablePause } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { linkAbort, WakeablePause } from '../../../core/waiting/index.ts';
 import { every } from '../../../replication/state/every.ts';
-import type { EtcdResponse } from '../etcd-gateway/responses.ts';
 import type { Fields } from '../etcd-gateway/fields.ts';
+import type { EtcdResponse } from '../etcd-gateway/responses.ts';
 import { toEtcdError, noLeaderError } from './errors.ts';
 
 /**

@@ -2,10 +2,10 @@
  * Sends requests to etcd over HTTP. It handles login, failover between endpoints and streaming responses, and reports
  * data loss if etcd's revision goes backwards.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { linkAbort, onAbort } from '../../../base/waiting/index.ts';
-import { EngineCalls } from '../../../io/client/engine-calls.ts';
-import { hasServerErrorTag, unavailableError } from '../../../io/client/errors.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { linkAbort, onAbort } from '../../../core/waiting/index.ts';
+import { EngineCalls } from '../../../engines/client/engine-calls.ts';
+import { hasServerErrorTag, unavailableError } from '../../../engines/client/errors.ts';
 import type { EngineCredentials } from '../checks.ts';
 import { Endpoints } from '../requests/endpoints.ts';
 import { isInBrowser, networkError, readAnswerText, readLines } from '../requests/fetch.ts';

@@ -1,4 +1,4 @@
-import { checkOptionKeys } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
 import { checkUser } from '../checks.ts';
 import type { Fetch } from '../requests/fetch.ts';
 import { checkHttpOptions } from '../requests/settings.ts';

@@ -1,14 +1,14 @@
-import { toBase64 } from '../../../base/core/binary-text.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import type { QuorateError } from '../../../base/core/errors.ts';
+import { toBase64 } from '../../../core/binary-text.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { QuorateError } from '../../../core/errors.ts';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
 import type { Entry } from '../entry.ts';
 import { conflictError, notHeldError } from '../errors.ts';
 import { DEFAULT_CAPS, type Enqueued, type Listing, type StoreCapabilities } from '../store.ts';
 import type { StoreChange } from '../watches.ts';
-import type { Header, RangeAnswer, TxnAnswer } from './responses.ts';
 import { EtcdClient, type EtcdSettings } from './client.ts';
 import { EtcdKeyCodec, NEWEST } from './keys.ts';
+import type { Header, RangeAnswer, TxnAnswer } from './responses.ts';
 import { followRange, type RangeWatch } from './watch.ts';
 
 /** The number of entries per page. Larger pages keep etcd busy long enough to delay other clients. */

@@ -1,13 +1,13 @@
 /**
  * Lets a reconnecting watch detect that etcd was rebuilt or restored from a backup while the watch was disconnected.
  */
-import { toBase64 } from '../../../base/core/binary-text.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { hasServerErrorTag } from '../../../io/client/errors.ts';
+import { toBase64 } from '../../../core/binary-text.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { hasServerErrorTag } from '../../../engines/client/errors.ts';
 import type { StoreChange } from '../watches.ts';
-import type { RangeAnswer } from './responses.ts';
 import type { EtcdClient } from './client.ts';
 import { NEWEST, type EtcdKeyCodec } from './keys.ts';
+import type { RangeAnswer } from './responses.ts';
 
 interface WatchTarget {
   readonly client: EtcdClient;

@@ -1,5 +1,5 @@
-import { toBase64 } from '../../../base/core/binary-text.ts';
-import { encoder } from '../../../base/core/utf8.ts';
+import { toBase64 } from '../../../core/binary-text.ts';
+import { encoder } from '../../../core/utf8.ts';
 import { decoder, StoredEntry } from '../entry.ts';
 import type { KeyValue } from './responses.ts';
 

@@ -1,6 +1,6 @@
 /** The JSON responses of etcd, and the conversion of its failures to `QuorateError`s. */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { tagServerError, unavailableError } from '../../../io/client/errors.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { tagServerError, unavailableError } from '../../../engines/client/errors.ts';
 import { SessionLostError } from '../errors.ts';
 import { parseObject } from '../recipes/json.ts';
 

@@ -2,15 +2,13 @@
  * Watches a key prefix on etcd. When the stream breaks, it is reopened from the last revision seen. If changes may have
  * been missed, the watch reports a gap instead.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { backOffMs, linkAbort, onDeadline, sleepInBackground, retryTemporary } from '../../../base/waiting/index.ts';
-import { throttleReports } from '../../../io/client/errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import type { Report } from '../../../core/report.ts';
+import { backOffMs, linkAbort, onDeadline, sleepInBackground, retryTemporary } from '../../../core/waiting/index.ts';
+import { throttleReports } from '../../../engines/client/errors.ts';
 import { revisionOf, type StoreChange } from '../watches.ts';
-import { refusedWatchError, type WatchAnswer } from './responses.ts';
 import type { EtcdClient, EtcdStream } from './client.ts';
-import type { EtcdKeyCodec } from './keys.ts';
 import {
   checkpointIfUnchanged,
   verifyCheckpoint,
@@ -18,6 +16,8 @@ import {
   checkpointOf,
   type HistoryCheckpoint,
 } from './history-checkpoint.ts';
+import type { EtcdKeyCodec } from './keys.ts';
+import { refusedWatchError, type WatchAnswer } from './responses.ts';
 
 /** Options of {@link followRange}. */
 export interface RangeWatch {

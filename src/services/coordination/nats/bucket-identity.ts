@@ -2,9 +2,9 @@
  * Detects that the NATS bucket of a store has lost data, because it was recreated or its sequence numbers went
  * backwards. The loss is reported as a `went-back` error.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import type { Bucket, BucketState } from './bucket.ts';
 import type { NatsLink } from './connection.ts';
 

@@ -1,9 +1,9 @@
 /** Reads and writes a NATS key-value bucket directly through its JetStream stream. */
 import type { PubAck, StoredMsg, StreamConfig, StreamInfo } from '@nats-io/jetstream';
 import type { MsgHdrs, ServerInfo } from '@nats-io/transport-node';
-import { compactBytes } from '../../../base/core/bytes.ts';
-import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
-import { isCount } from '../../../base/core/parsing.ts';
+import { compactBytes } from '../../../core/bytes.ts';
+import { isQuorateError, QuorateError, type Outcome } from '../../../core/errors.ts';
+import { isCount } from '../../../core/parsing.ts';
 import type { JetStream, NatsLink } from './connection.ts';
 import { hadNoResponders, isJetStreamError, wasAlreadyDeleted } from './errors.ts';
 import { retryWhileInFlight } from './in-flight.ts';

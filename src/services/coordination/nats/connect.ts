@@ -1,7 +1,7 @@
 import type * as Transport from '@nats-io/transport-node';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { checkServerOptions, type ServerSettings } from '../../../engines/client/settings.ts';
 import { openAndStartStore, SERVER_KEYS, type ServerStoreOptions } from '../server.ts';
 import type { CoordinationStore } from '../store.ts';
 import { hasWriteRace } from './bucket.ts';

@@ -1,10 +1,10 @@
 import type { JetStreamClient, JetStreamManager } from '@nats-io/jetstream';
 import type { NatsConnection, ServerInfo, Status } from '@nats-io/transport-node';
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, type Outcome } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { onAbort, unlessAborted } from '../../../base/waiting/index.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError, type Outcome } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
+import { onAbort, unlessAborted } from '../../../core/waiting/index.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import { closeConnection } from './dial.ts';
 import { hadNoResponders, isJetStreamError, storeError } from './errors.ts';
 

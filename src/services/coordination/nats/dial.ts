@@ -3,9 +3,9 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { isIP, type Socket } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
-import { backOffMs } from '../../../base/waiting/index.ts';
-import type { ServerSettings } from '../../../io/client/settings.ts';
-import type { EngineTls } from '../../../io/client/tls.ts';
+import { backOffMs } from '../../../core/waiting/index.ts';
+import type { ServerSettings } from '../../../engines/client/settings.ts';
+import type { EngineTls } from '../../../engines/client/tls.ts';
 import { storeError } from './errors.ts';
 import type { Login } from './login.ts';
 

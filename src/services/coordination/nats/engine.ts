@@ -1,9 +1,9 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
-import type { Clock } from '../../../base/core/clock.ts';
-import { linkAbort } from '../../../base/waiting/index.ts';
-import { EngineCalls } from '../../../io/client/engine-calls.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
-import type { ServerSettings } from '../../../io/client/settings.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { linkAbort } from '../../../core/waiting/index.ts';
+import { EngineCalls } from '../../../engines/client/engine-calls.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
+import type { ServerSettings } from '../../../engines/client/settings.ts';
 import { reportUnlessOutage } from '../background.ts';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
 import type { Entry } from '../entry.ts';

@@ -1,15 +1,15 @@
 /** Reads, writes and lists a store's entries in a NATS bucket. Deleting a key writes a tombstone message. */
 import type { MsgHdrs } from '@nats-io/transport-node';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { byteLength } from '../../../base/core/utf8.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
+import { byteLength } from '../../../core/utf8.ts';
 import { StoredEntry } from '../entry.ts';
 import type { Listing } from '../store.ts';
+import { BucketIdentity } from './bucket-identity.ts';
 import { Bucket, revivesReplaced, type BucketState, type Message } from './bucket.ts';
 import type { NatsLink } from './connection.ts';
 import { FirstKeysCache, type FirstKeys } from './first-keys.ts';
 import { decodeKey, encodeKey, filterOf } from './keys.ts';
-import { BucketIdentity } from './bucket-identity.ts';
 import { BucketQuota } from './quota.ts';
 import { lastBefore } from './search.ts';
 import { NatsSessions } from './sessions.ts';

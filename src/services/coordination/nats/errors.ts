@@ -1,6 +1,6 @@
 /** Classifies the errors of the NATS client, and converts them to store errors. */
-import { isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
-import { causesOf, reasonOf } from '../../../base/core/reason.ts';
+import { isQuorateError, QuorateError, type Outcome } from '../../../core/errors.ts';
+import { causesOf, reasonOf } from '../../../core/reason.ts';
 
 /** The JetStream error codes that are handled specially. */
 const API_CODES = {

@@ -1,5 +1,5 @@
 /** Makes listings cheap on NATS, by caching the first keys of prefixes that have many keys or many tombstones. */
-import { evictOldest } from '../../../base/collections/evict.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
 import type { Bucket, BucketState } from './bucket.ts';
 import { decodeKey, filterOf } from './keys.ts';
 

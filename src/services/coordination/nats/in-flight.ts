@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { sleep } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { sleep } from '../../../core/waiting/index.ts';
 import { isJetStreamError } from './errors.ts';
 
 /** The longest pause before another attempt, in milliseconds. All pauses together take about twice as long. */

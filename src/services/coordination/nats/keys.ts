@@ -1,5 +1,5 @@
 /** Maps store keys to NATS subjects and back. */
-import { encoder } from '../../../base/core/utf8.ts';
+import { encoder } from '../../../core/utf8.ts';
 import { decoder } from '../entry.ts';
 /** The characters that need no escaping in a subject token. */
 const UNESCAPED_CHARACTER = /^[\w-]$/;

@@ -1,6 +1,6 @@
 import type { jetstream } from '@nats-io/jetstream';
 import type * as Transport from '@nats-io/transport-node';
-import { exportsOf, missingPackageError } from '../../../base/core/optional-package.ts';
+import { exportsOf, missingPackageError } from '../../../core/optional-package.ts';
 
 /**
  * Loads the two NATS client packages, which are optional peer dependencies. `purpose` names the feature that needs

@@ -1,7 +1,7 @@
 import type * as Transport from '@nats-io/transport-node';
-import { isBytes } from '../../../base/core/bytes.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { encoder } from '../../../base/core/utf8.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { encoder } from '../../../core/utf8.ts';
 import { decoder } from '../entry.ts';
 import type { NatsOptions } from './connect.ts';
 

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import type { BucketState } from './bucket.ts';
 
 /**

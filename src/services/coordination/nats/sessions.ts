@@ -1,6 +1,6 @@
 import type { StreamConfig } from '@nats-io/jetstream';
-import { unavailableError, nullOnError } from '../../../io/client/errors.ts';
-import { newIdentity } from '../../../io/driver/group.ts';
+import { unavailableError, nullOnError } from '../../../engines/client/errors.ts';
+import { newIdentity } from '../../../host/driver/group.ts';
 import { Bucket } from './bucket.ts';
 import type { NatsLink } from './connection.ts';
 

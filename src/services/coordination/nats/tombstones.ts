@@ -11,7 +11,7 @@
  *   outlives the file of the tombstone.
  */
 import type { MsgHdrs } from '@nats-io/transport-node';
-import { isQuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError } from '../../../core/errors.ts';
 import type { Bucket, BucketState, Message } from './bucket.ts';
 import { decodeKey } from './keys.ts';
 

@@ -1,5 +1,5 @@
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { closeOnSignals } from '../../../core/waiting/close-on-signals.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
 import {
@@ -10,8 +10,8 @@ import {
 } from '../../../replication/state/node/member.ts';
 import type { InStatefulSet } from '../../../replication/state/node/stateful-set.ts';
 import { toStoreClient, type StoreClient } from '../embedded/client.ts';
-import { GROUP, logLimits, openStoreMember, type StoreMember, type WithoutState } from '../embedded/replica.ts';
 import type { StoreLimits } from '../embedded/quota.ts';
+import { GROUP, logLimits, openStoreMember, type StoreMember, type WithoutState } from '../embedded/replica.ts';
 import { storeState } from '../embedded/state.ts';
 import { defaultMaxBytes, createHeapMeter } from './heap.ts';
 

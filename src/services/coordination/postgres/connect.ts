@@ -1,17 +1,17 @@
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { checkServerOptions } from '../../../io/client/settings.ts';
-import { checkUrl } from '../../../io/client/url.ts';
-import type { Connections } from '../../../io/sql/table-access.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { loadPostgres } from '../../../io/sql/postgres-client.ts';
-import { readPostgresUrl } from '../../../io/sql/postgres-url.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { checkServerOptions } from '../../../engines/client/settings.ts';
+import { checkUrl } from '../../../engines/client/url.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { loadPostgres } from '../../../engines/sql/postgres-client.ts';
+import { readPostgresUrl } from '../../../engines/sql/postgres-url.ts';
+import type { Connections } from '../../../engines/sql/table-access.ts';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.ts';
 import type { CoordinationStore } from '../store.ts';
 import { createPool, type PoolOptions } from './connections.ts';
 import { PostgresEngine } from './engine.ts';
-import { databasePool, listeningPool, wrapUserQuery } from './user-pool.ts';
 import type { Pool, PostgresQuery } from './statements.ts';
+import { databasePool, listeningPool, wrapUserQuery } from './user-pool.ts';
 
 /** Options of {@link connectPostgres}. Pass one of `url`, `database` and `query`. */
 export interface PostgresOptions extends ServerStoreOptions {

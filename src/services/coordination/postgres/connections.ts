@@ -1,6 +1,6 @@
-import { Lifetime } from '../../../base/waiting/index.ts';
-import { PostgresClient, type Postgres, type PostgresClientOptions } from '../../../io/sql/postgres-client.ts';
-import { postgresError } from '../../../io/sql/postgres-errors.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import { PostgresClient, type Postgres, type PostgresClientOptions } from '../../../engines/sql/postgres-client.ts';
+import { postgresError } from '../../../engines/sql/postgres-errors.ts';
 import type { Pool } from './statements.ts';
 
 /** Options of {@link createPool}. */

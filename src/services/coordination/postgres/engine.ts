@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { encoder } from '../../../base/core/utf8.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { encoder } from '../../../core/utf8.ts';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
 import { StoredEntry, type Entry } from '../entry.ts';
 import { requireWritten } from '../errors.ts';

@@ -9,7 +9,7 @@
  * A gap is stored as a row in `sessions` with the id `gap RANGE TAG`. This needs no extra table or privilege, and all
  * versions of the library leave the row alone until it expires.
  */
-import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
+import { NOW_MICROS_SQL } from '../../../engines/sql/time.ts';
 
 /** The store whose revision is raised. */
 export interface RaiseContext {

@@ -1,5 +1,5 @@
 /** The SQL that creates and upgrades the tables and functions of a store on PostgreSQL. */
-import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
+import { NOW_MICROS_SQL } from '../../../engines/sql/time.ts';
 
 /**
  * The schema version. A later version must give its functions new names, because both versions may run side by side.

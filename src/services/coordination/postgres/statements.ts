@@ -2,12 +2,12 @@
  * Runs the SQL statements of a PostgreSQL store on a connection pool, with timeouts, retries after transaction
  * conflicts, and detection of stuck writes.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { onAbort, retryTemporary } from '../../../base/waiting/index.ts';
-import { EngineCalls } from '../../../io/client/engine-calls.ts';
-import { nullOnError } from '../../../io/client/errors.ts';
-import type { ServerSettings } from '../../../io/client/settings.ts';
-import { isCollision, postgresError } from '../../../io/sql/postgres-errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { onAbort, retryTemporary } from '../../../core/waiting/index.ts';
+import { EngineCalls } from '../../../engines/client/engine-calls.ts';
+import { nullOnError } from '../../../engines/client/errors.ts';
+import type { ServerSettings } from '../../../engines/client/settings.ts';
+import { isCollision, postgresError } from '../../../engines/sql/postgres-errors.ts';
 
 /** A parameter of a statement: bytes, `null`, or a string for every other type. */
 export type PostgresValue = string | Uint8Array | null;

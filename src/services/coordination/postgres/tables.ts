@@ -2,11 +2,11 @@
  * Sets up the tables of a PostgreSQL store, and wraps its statements so that commits are durable and data loss on the
  * server is detected.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { EngineCalls } from '../../../io/client/engine-calls.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { EngineCalls } from '../../../engines/client/engine-calls.ts';
+import { needsSchemaSetup } from '../../../engines/sql/postgres-errors.ts';
+import { hasPrepareMark, markPrepared } from '../../../engines/sql/prepared.ts';
 import { createUnlessOtherStore } from '../other-store.ts';
-import { needsSchemaSetup } from '../../../io/sql/postgres-errors.ts';
-import { hasPrepareMark, markPrepared } from '../../../io/sql/prepared.ts';
 import { isInGapSql, raiseToClockSql, raiseToFloorSql, type RaiseContext } from './revision-gaps.ts';
 import { createSchemaSql, FORMAT, UPGRADES, upgradeSchemaSql } from './schema.ts';
 import {

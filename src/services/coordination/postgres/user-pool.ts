@@ -1,10 +1,10 @@
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
-import type { Connections } from '../../../io/sql/table-access.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { withSnakeCaseColumns } from '../../../io/sql/query.ts';
-import { isReadOnly } from '../../../io/sql/postgres-errors.ts';
-import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import { InvalidOptionError, isQuorateError } from '../../../core/errors.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { scopeToCall } from '../../../engines/sql/pool-share.ts';
+import { isReadOnly } from '../../../engines/sql/postgres-errors.ts';
+import { withSnakeCaseColumns } from '../../../engines/sql/query.ts';
+import type { Connections } from '../../../engines/sql/table-access.ts';
 import type { PoolOptions } from './connections.ts';
 import type { LazyQuery, Pool, PostgresQuery } from './statements.ts';
 

@@ -1,6 +1,6 @@
-import { toBase64 } from '../../../base/core/binary-text.ts';
-import { Batch } from '../../../base/waiting/index.ts';
-import { markPrepared } from '../../../io/sql/prepared.ts';
+import { toBase64 } from '../../../core/binary-text.ts';
+import { Batch } from '../../../core/waiting/index.ts';
+import { markPrepared } from '../../../engines/sql/prepared.ts';
 import type { PutConditions } from '../engine.ts';
 import type { KeyRange } from '../key-range.ts';
 import { callInBatch, sendBatch, type BatchedCall } from '../sql/send-batch.ts';

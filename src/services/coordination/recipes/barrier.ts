@@ -1,7 +1,7 @@
-import { checkNumber } from '../../../base/core/options.ts';
-import { afterEffects } from '../../../base/core/outcome.ts';
-import { nullOnError } from '../../../io/client/errors.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { afterEffects } from '../../../core/outcome.ts';
+import { nullOnError } from '../../../engines/client/errors.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { checkName } from '../checks.ts';
 import { SessionLostError } from '../errors.ts';
 import { internalsOf } from '../internals.ts';

@@ -1,9 +1,9 @@
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.ts';
-import { DRAIN_MS } from '../../../base/waiting/work.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
+import { sleep, sleepInBackground, withAnySignal } from '../../../core/waiting/index.ts';
+import { DRAIN_MS } from '../../../core/waiting/work.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { createStoreReporter, WATCH_FAILED } from '../background.ts';
 import { checkName } from '../checks.ts';
 import { internalsOf } from '../internals.ts';

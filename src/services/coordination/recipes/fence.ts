@@ -1,5 +1,5 @@
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkOptions } from '../../../base/core/options.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { checkOptions } from '../../../core/options.ts';
 
 /** The fencing data that a request carries: a `Grant`, or its JSON form. */
 export interface Fenced {

@@ -1,11 +1,11 @@
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { isInstance, sharedSymbol } from '../../../base/core/copies.ts';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { checkHandler } from '../../../base/core/callback-results.ts';
-import { asInterruption, asReasonOf, asRefusal } from '../../../base/core/interruption.ts';
-import { afterUserCode } from '../../../base/core/outcome.ts';
+import { checkHandler } from '../../../core/callback-results.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { isInstance, sharedSymbol } from '../../../core/copies.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { ClosedError, isQuorateError } from '../../../core/errors.ts';
+import { asInterruption, asReasonOf, asRefusal } from '../../../core/interruption.ts';
+import { afterUserCode } from '../../../core/outcome.ts';
+import type { Report } from '../../../core/report.ts';
 import {
   holdProcess,
   linkAbort,
@@ -13,8 +13,8 @@ import {
   sleepInBackground,
   unlessAborted,
   holdProcessUntil,
-} from '../../../base/waiting/index.ts';
-import { throttleReports } from '../../../io/client/errors.ts';
+} from '../../../core/waiting/index.ts';
+import { throttleReports } from '../../../engines/client/errors.ts';
 import { SessionLostError } from '../errors.ts';
 import { internalsOf } from '../internals.ts';
 import type { CoordinationStore, Guard } from '../store.ts';

@@ -1,8 +1,8 @@
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError } from '../../../base/core/errors.ts';
-import { createAsyncStorage } from '../../../base/core/system.ts';
-import { waitAtMost } from '../../../base/waiting/timeout.ts';
-import { CLOSE_MS } from '../../../base/waiting/work.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { ClosedError } from '../../../core/errors.ts';
+import { createAsyncStorage } from '../../../core/system.ts';
+import { waitAtMost } from '../../../core/waiting/timeout.ts';
+import { CLOSE_MS } from '../../../core/waiting/work.ts';
 
 /**
  * A closing store and a callback can wait for each other: the callback may follow a watch, or await `close`. Such a

@@ -2,13 +2,13 @@
  * Issues unique ids in blocks, by advancing a counter in the store with compare-and-set. If the counter may have lost
  * updates, as after a restore from backup, it can skip ahead so that ids do not repeat.
  */
-import { describeValue, MalformedError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { type LogOptions, Reporter, type Warner } from '../../../base/core/report.ts';
-import { unlessAborted, holdProcessUntil } from '../../../base/waiting/index.ts';
-import { nullOnError } from '../../../io/client/errors.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.ts';
+import { describeValue, MalformedError, OverloadedError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { type LogOptions, Reporter, type Warner } from '../../../core/report.ts';
+import { unlessAborted, holdProcessUntil } from '../../../core/waiting/index.ts';
+import { nullOnError } from '../../../engines/client/errors.ts';
+import { MIN_RESTORED_INDEX } from '../../../host/log/restored-index.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { checkName } from '../checks.ts';
 import type { Entry } from '../entry.ts';
 import { internalsOf } from '../internals.ts';

@@ -1,4 +1,4 @@
-import { isCopyOf } from '../../../base/core/copy-data.ts';
+import { isCopyOf } from '../../../core/copy-data.ts';
 import type { Entry } from '../entry.ts';
 import type { WatchEvent } from '../store.ts';
 import { copyInstance, parseInstance, type RegisteredInstance } from './service-instance.ts';

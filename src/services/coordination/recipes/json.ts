@@ -1,7 +1,7 @@
 /** JSON helpers for the values that recipes, such as settings and the registry, keep in a store. */
-import { checkStorable, parseStored, stringifyStored } from '../../../base/codec/stored-json.ts';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import { checkStorable, parseStored, stringifyStored } from '../../../core/codec/stored-json.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
 import { toJsonText } from '../../../traffic/rpc/json.ts';
 
 /**

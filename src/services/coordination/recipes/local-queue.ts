@@ -1,5 +1,5 @@
-import type { Cancel } from '../../../base/core/clock.ts';
-import { forwardLastError, onAbort, recordLastError } from '../../../base/waiting/index.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { forwardLastError, onAbort, recordLastError } from '../../../core/waiting/index.ts';
 import { WaitQueue, type Waiter as Call } from './wait-queue.ts';
 
 /**

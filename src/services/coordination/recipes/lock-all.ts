@@ -1,7 +1,7 @@
-import { isInstance, INTERNALS } from '../../../base/core/copies.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { asRefusal } from '../../../base/core/interruption.ts';
-import { linkAbort, withAnySignal } from '../../../base/waiting/index.ts';
+import { isInstance, INTERNALS } from '../../../core/copies.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { asRefusal } from '../../../core/interruption.ts';
+import { linkAbort, withAnySignal } from '../../../core/waiting/index.ts';
 import { warnerFor } from '../background.ts';
 import { internalsOf } from '../internals.ts';
 import { retryWhenLost, withLockOptions, type LockOptions } from '../waits.ts';

@@ -1,10 +1,10 @@
-import { Lifetime } from '../../../base/waiting/index.ts';
-import type { EndpointSource } from '../../../traffic/members/member-source.ts';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import type { Endpoint } from '../../../host/members/endpoint.ts';
+import type { EndpointSource } from '../../../host/members/member-source.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { followMembership } from '../../../replication/membership/endpoints.ts';
 import type { Membership } from '../../../replication/membership/membership.ts';
-import type { Endpoint } from '../../../traffic/members/endpoint.ts';
 import { checkName } from '../checks.ts';
 import { signalOf } from '../waits.ts';
 import { Instances } from './instances.ts';

@@ -1,4 +1,4 @@
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { checkName } from '../checks.ts';
 import type { CoordinationStore } from '../store.ts';
 import { signalOf } from '../waits.ts';

@@ -1,4 +1,4 @@
-import { forwardLastError, onAbort } from '../../../base/waiting/index.ts';
+import { forwardLastError, onAbort } from '../../../core/waiting/index.ts';
 import { internalsOf } from '../internals.ts';
 import type { CoordinationStore } from '../store.ts';
 import type { QueueTicket } from './queue-ticket.ts';

@@ -3,9 +3,9 @@
  * store, and waits until no conflicting ticket is ahead of it. A call's own ticket is the `place` of its
  * `QueuePosition`.
  */
-import { INTERNALS } from '../../../base/core/copies.ts';
-import { after } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { INTERNALS } from '../../../core/copies.ts';
+import { after } from '../../../core/waiting/index.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { Entry } from '../entry.ts';
 import type { CoordinationStore } from '../store.ts';
 import { retryCall, signalOf, withLockOptions, type LockOptions } from '../waits.ts';

@@ -2,10 +2,10 @@
  * Creates tickets, the keys that represent waiters in a lock's queue. If a request gets no response, the key that it
  * may have created is recovered or deleted, so that it cannot block the queue.
  */
-import { isTemporary, meaningOf } from '../../../base/core/error-meaning.ts';
-import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
-import { asInterruption, asRefusal } from '../../../base/core/interruption.ts';
-import { backOffMs, linkAbort, sleepInBackground } from '../../../base/waiting/index.ts';
+import { isTemporary, meaningOf } from '../../../core/error-meaning.ts';
+import { ClosedError, isQuorateError } from '../../../core/errors.ts';
+import { asInterruption, asRefusal } from '../../../core/interruption.ts';
+import { backOffMs, linkAbort, sleepInBackground } from '../../../core/waiting/index.ts';
 import { reportUnlessOutage } from '../background.ts';
 import type { Entry } from '../entry.ts';
 import { SessionLostError } from '../errors.ts';

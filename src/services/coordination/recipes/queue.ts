@@ -1,8 +1,8 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { asRefusal } from '../../../base/core/interruption.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { Report, ReportOptions, Warner } from '../../../base/core/report.ts';
-import { holdProcess, observeOrigin } from '../../../base/waiting/index.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { asRefusal } from '../../../core/interruption.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import type { Report, ReportOptions, Warner } from '../../../core/report.ts';
+import { holdProcess, observeOrigin } from '../../../core/waiting/index.ts';
 import { warnerFor, createStoreReporter } from '../background.ts';
 import { requireFencing } from '../checks.ts';
 import type { Entry } from '../entry.ts';

@@ -1,8 +1,7 @@
-import { PeerWaits } from '../../../traffic/members/peer-waits.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { throwIfInterrupted } from '../../../base/core/interruption.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import type { Report, Warner } from '../../../base/core/report.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { throwIfInterrupted } from '../../../core/interruption.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import type { Report, Warner } from '../../../core/report.ts';
 import {
   linkAbort,
   onAbort,
@@ -12,8 +11,9 @@ import {
   holdProcessUntil,
   withAnySignal,
   Lifetime,
-} from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+} from '../../../core/waiting/index.ts';
+import { PeerWaits } from '../../../host/members/peer-waits.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { reportUnlessOutage } from '../background.ts';
 import { checkValue } from '../checks.ts';
 import { internalsOf } from '../internals.ts';

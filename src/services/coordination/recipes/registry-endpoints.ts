@@ -1,8 +1,8 @@
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError } from '../../../base/core/errors.ts';
-import { Feed, onDeadline } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import type { Endpoint } from '../../../traffic/members/endpoint.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { ClosedError } from '../../../core/errors.ts';
+import { Feed, onDeadline } from '../../../core/waiting/index.ts';
+import type { Endpoint } from '../../../host/members/endpoint.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { WatchEvent } from '../store.ts';
 import { hasMoreInBatch } from '../watches.ts';
 import { byAddress, Instances } from './instances.ts';

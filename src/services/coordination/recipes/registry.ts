@@ -1,8 +1,8 @@
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { Report, ReportOptions, Warner } from '../../../base/core/report.ts';
-import { checkSignal } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import type { EndpointSource } from '../../../traffic/members/member-source.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import type { Report, ReportOptions, Warner } from '../../../core/report.ts';
+import { checkSignal } from '../../../core/waiting/index.ts';
+import type { EndpointSource } from '../../../host/members/member-source.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { warnerFor, createStoreReporter, WATCH_FAILED } from '../background.ts';
 import { checkName } from '../checks.ts';
 import type { CoordinationStore, WatchEvent } from '../store.ts';

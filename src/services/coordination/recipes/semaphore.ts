@@ -1,12 +1,12 @@
-import { INTERNALS } from '../../../base/core/copies.ts';
-import { checkNumber } from '../../../base/core/options.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { INTERNALS } from '../../../core/copies.ts';
+import { checkNumber } from '../../../core/options.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { checkName } from '../checks.ts';
 import { SessionLostError } from '../errors.ts';
 import type { CoordinationStore } from '../store.ts';
 import { retryCall, retryWhenLost, signalOf, withLockOptions, type LockOptions } from '../waits.ts';
-import { runFiniteWait } from './holders.ts';
 import { runSupervised, unlessClosing, type Grant } from './grant.ts';
+import { runFiniteWait } from './holders.ts';
 import { PermitWaiters } from './permit-waiters.ts';
 import { QueueLock } from './queue-lock.ts';
 import type { QueueTicket } from './queue-ticket.ts';

@@ -1,9 +1,9 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkRecord } from '../../../base/core/options.ts';
-import type { Warner } from '../../../base/core/report.ts';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import type { Endpoint } from '../../../traffic/members/endpoint.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, checkRecord } from '../../../core/options.ts';
+import type { Warner } from '../../../core/report.ts';
+import type { Endpoint } from '../../../host/members/endpoint.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { parseObject } from './json.ts';
 
 /** A process that offers a service. */

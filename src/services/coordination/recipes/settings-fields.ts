@@ -1,6 +1,6 @@
 /** Tells the fields that a release has added to the option `initial` of `Settings` from those that were deleted. */
-import { copyData } from '../../../base/core/copy-data.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
+import { copyData } from '../../../core/copy-data.ts';
+import { isPlain } from '../../../core/is-plain.ts';
 
 /** The names that lead to a field of nested objects. */
 export type FieldPath = readonly string[];

@@ -3,11 +3,11 @@
  * schema parser, may convert its input or fill in defaults, and it runs again in every reader. The form is chosen so
  * that readers get the same result from `check` as the writer did.
  */
-import { parseStored, stringifyStored } from '../../../base/codec/stored-json.ts';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import { isDate } from '../../../base/core/date.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { findJsonChange } from '../../../base/core/json-loss.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import { parseStored, stringifyStored } from '../../../core/codec/stored-json.ts';
+import { isDate } from '../../../core/date.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { findJsonChange } from '../../../core/json-loss.ts';
 
 /**
  * Simulates a reader: sends a value through JSON and `check`, which gets dates as strings if it accepts that. Returns

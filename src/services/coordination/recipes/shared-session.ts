@@ -1,9 +1,9 @@
 /** Lets all locks with the same TTL share one session of a store, and tracks the keys that they hold through it. */
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { checkSignal, onAbort, sleepInBackground, unlessAborted, withAnySignal } from '../../../base/waiting/index.ts';
-import { outsideTrace } from '../../../io/requests/traced.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
+import { checkSignal, onAbort, sleepInBackground, unlessAborted, withAnySignal } from '../../../core/waiting/index.ts';
+import { outsideTrace } from '../../../host/requests/traced.ts';
 import { createStoreReporter, SESSION_FAILED } from '../background.ts';
 import { internalsOf } from '../internals.ts';
 import type { Session } from '../session.ts';

@@ -1,5 +1,5 @@
-import { ClosedError } from '../../../base/core/errors.ts';
-import { checkSignal, linkAbort } from '../../../base/waiting/index.ts';
+import { ClosedError } from '../../../core/errors.ts';
+import { checkSignal, linkAbort } from '../../../core/waiting/index.ts';
 
 /**
  * Wraps a generator so that `return()` stops it immediately. A plain generator would first wait for its pending

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError } from '../../../base/core/errors.ts';
-import { isCausedByAbort } from '../../../base/core/interruption.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { ClosedError } from '../../../core/errors.ts';
+import { isCausedByAbort } from '../../../core/interruption.ts';
+import type { Report } from '../../../core/report.ts';
+import { onAbort, sleep, sleepInBackground, withAnySignal } from '../../../core/waiting/index.ts';
 import type { LockOptions } from '../waits.ts';
 import type { Grant } from './grant.ts';
 

@@ -3,7 +3,7 @@
  * more holders the lock admits, and lets only that many calls write a ticket (a key in the lock's queue). The other
  * calls resolve with `null`, so they neither fill the queue nor overload the store.
  */
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
 import { internalsOf } from '../internals.ts';
 import type { CoordinationStore } from '../store.ts';
 import { WaitQueue, type Waiter } from './wait-queue.ts';

@@ -1,7 +1,7 @@
-import { LinkedMap } from '../../../base/collections/linked-map.ts';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { OverloadedError } from '../../../base/core/errors.ts';
-import { onAbort, recordLastError } from '../../../base/waiting/index.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { LinkedMap } from '../../../core/collections/linked-map.ts';
+import { OverloadedError } from '../../../core/errors.ts';
+import { onAbort, recordLastError } from '../../../core/waiting/index.ts';
 
 /** How many calls of a process may wait for one lock. */
 export const MAX_WAITERS = 100_000;

@@ -1,7 +1,7 @@
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { checkServerOptions } from '../../../io/client/settings.ts';
-import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess } from '../../../io/redis/address.ts';
-import { loadRedis } from '../../../io/redis/connection.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { checkServerOptions } from '../../../engines/client/settings.ts';
+import { ACCESS_KEYS, parseRedisAddress, withHashTag, type RedisAccess } from '../../../engines/redis/address.ts';
+import { loadRedis } from '../../../engines/redis/connection.ts';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.ts';
 import type { CoordinationStore } from '../store.ts';
 import { RedisEngine } from './engine.ts';

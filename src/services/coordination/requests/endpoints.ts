@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
 import { explainNotHttp } from './fetch.ts';
 
 /** How long a server must have owed a response before an aborted request counts against it, in milliseconds. */

@@ -2,11 +2,11 @@
  * HTTP helpers for the etcd and Consul clients: they classify network errors, and read response bodies up to a size
  * limit.
  */
-import { readChunks, readBody } from '../../../base/core/body.ts';
-import { wasNotSent } from '../../../base/core/error-meaning.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import { readChunks, readBody } from '../../../core/body.ts';
+import { wasNotSent } from '../../../core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 
 /** A function that sends HTTP requests: the platform's `fetch`, or a compatible function. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;

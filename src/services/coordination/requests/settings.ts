@@ -1,9 +1,9 @@
 /** Validates the options that the HTTP-based stores (etcd and Consul) share. */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { resolveFetch } from '../../../io/client/platform-fetch.ts';
-import { checkServerOptions, type ServerSettings } from '../../../io/client/settings.ts';
-import type { EngineTls } from '../../../io/client/tls.ts';
-import { withoutPassword } from '../../../io/client/url.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { resolveFetch } from '../../../engines/client/platform-fetch.ts';
+import { checkServerOptions, type ServerSettings } from '../../../engines/client/settings.ts';
+import type { EngineTls } from '../../../engines/client/tls.ts';
+import { withoutPassword } from '../../../engines/client/url.ts';
 import type { ServerStoreOptions } from '../server.ts';
 import type { Fetch } from './fetch.ts';
 import { createTlsFetch, type Requester } from './tls-fetch.ts';

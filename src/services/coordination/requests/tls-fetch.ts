@@ -1,10 +1,10 @@
 import type { IncomingMessage } from 'node:http';
 import type * as Https from 'node:https';
 import type * as Tls from 'node:tls';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { HttpsClient } from '../../../io/client/https.ts';
-import type { EngineTls } from '../../../io/client/tls.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { HttpsClient } from '../../../engines/client/https.ts';
+import type { EngineTls } from '../../../engines/client/tls.ts';
 import type { Fetch } from './fetch.ts';
 
 /** A `fetch` function, and a function that closes its keep-alive connections. */

@@ -1,19 +1,19 @@
-import { toBase64 } from '../../../base/core/binary-text.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { isError } from '../../../base/core/reason.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { Batch } from '../../../base/waiting/index.ts';
-import { EngineCalls } from '../../../io/client/engine-calls.ts';
-import { TableAccess, type Connections } from '../../../io/sql/table-access.ts';
-import { sql } from '../../../io/sql/template.ts';
+import { toBase64 } from '../../../core/binary-text.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isError } from '../../../core/reason.ts';
+import type { Report } from '../../../core/report.ts';
+import { Batch } from '../../../core/waiting/index.ts';
+import { EngineCalls } from '../../../engines/client/engine-calls.ts';
+import { TableAccess, type Connections } from '../../../engines/sql/table-access.ts';
+import { sql } from '../../../engines/sql/template.ts';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
 import type { Entry } from '../entry.ts';
 import { rangeOf, type KeyRange } from '../key-range.ts';
 import { RevisionPoller } from '../revision-poller.ts';
 import { RollbackDetector, WRITES_LOST } from '../rollback-detector.ts';
 import { DEFAULT_CAPS, type Listing } from '../store.ts';
-import { storeSchemaOf, StoreTables, type RangeQuery } from './tables.ts';
 import { callInBatch, sendBatch, type BatchedCall } from './send-batch.ts';
+import { storeSchemaOf, StoreTables, type RangeQuery } from './tables.ts';
 import { applyWrites, NothingWrittenError, type SqlWrite, type SqlWriteResult } from './writes.ts';
 
 /** How many reads share a statement. */

@@ -1,8 +1,8 @@
-import type { Cancel } from '../../../base/core/clock.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { onAbort, unlessAborted, type Batch } from '../../../base/waiting/index.ts';
-import { isMaintenance, markAsMaintenance, type EngineCalls } from '../../../io/client/engine-calls.ts';
-import { isPermanent } from '../../../io/sql/errors.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { onAbort, unlessAborted, type Batch } from '../../../core/waiting/index.ts';
+import { isMaintenance, markAsMaintenance, type EngineCalls } from '../../../engines/client/engine-calls.ts';
+import { isPermanent } from '../../../engines/sql/errors.ts';
 
 /** A call that is waiting to be batched. */
 export interface BatchedCall<Result> {

@@ -1,10 +1,10 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import type { Connections } from '../../../io/sql/table-access.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { checkTable } from '../../../io/sql/table.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import type { Connections } from '../../../engines/sql/table-access.ts';
+import { checkTable } from '../../../engines/sql/table.ts';
 import type { StoreOptions } from '../background.ts';
 import { EngineStore, STORE_KEYS } from '../create-store.ts';
 import { createUnlessOtherStore, type StoreTarget } from '../other-store.ts';

@@ -1,9 +1,9 @@
-import { compareKeys } from '../../../base/hashing/sharding/partition.ts';
-import type { SqlDialect } from '../../../io/sql/database.ts';
-import { createTableSql, exactTextTypes } from '../../../io/sql/schema.ts';
-import { NOTHING, SqlSession } from '../../../io/sql/session.ts';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
-import { joinSql, raw, sql, textOf } from '../../../io/sql/template.ts';
+import type { SqlDialect } from '../../../engines/sql/database.ts';
+import { createTableSql, exactTextTypes } from '../../../engines/sql/schema.ts';
+import { NOTHING, SqlSession } from '../../../engines/sql/session.ts';
+import { joinSql, raw, sql, textOf } from '../../../engines/sql/template.ts';
+import { NOW_MICROS_SQL } from '../../../engines/sql/time.ts';
+import { compareKeys } from '../../../hashing/sharding/partition.ts';
 import { StoredEntry } from '../entry.ts';
 import type { KeyRange } from '../key-range.ts';
 import { DEFAULT_CAPS, type Listing } from '../store.ts';

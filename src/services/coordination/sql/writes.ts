@@ -1,5 +1,5 @@
-import type { Columns } from '../../../io/sql/session.ts';
-import { raw } from '../../../io/sql/template.ts';
+import type { Columns } from '../../../engines/sql/session.ts';
+import { raw } from '../../../engines/sql/template.ts';
 import type { PutConditions } from '../engine.ts';
 import { conflictError, notHeldError, SessionLostError } from '../errors.ts';
 import type { StoreTables } from './tables.ts';

@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { checkServerOptions } from '../../../io/client/settings.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { checkServerOptions } from '../../../engines/client/settings.ts';
 import { checkUser } from '../checks.ts';
 import { SERVER_KEYS, startStore, type ServerStoreOptions } from '../server.ts';
 import type { CoordinationStore } from '../store.ts';

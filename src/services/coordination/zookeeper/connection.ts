@@ -1,10 +1,10 @@
 /** Wraps a client of the `node-zookeeper-client` package in a promise API with abort signals. */
 import { Buffer } from 'node:buffer';
 import { once } from 'node:events';
-import { ClosedError, isQuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { onAbort, withAnySignal } from '../../../base/waiting/index.ts';
-import type { EngineTls } from '../../../io/client/tls.ts';
+import { ClosedError, isQuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
+import { onAbort, withAnySignal } from '../../../core/waiting/index.ts';
+import type { EngineTls } from '../../../engines/client/tls.ts';
 import type { EngineCredentials } from '../checks.ts';
 import { adaptDriver } from './driver.ts';
 import { AUTH_FAILED, errorFromCode, SESSION_EXPIRED, STATE_MISMATCH_CODES, wrongServerError } from './errors.ts';

@@ -2,10 +2,10 @@
 import { Buffer } from 'node:buffer';
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { reasonOf } from '../../../base/core/reason.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
-import type { EngineTls } from '../../../io/client/tls.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import type { Report } from '../../../core/report.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
+import type { EngineTls } from '../../../engines/client/tls.ts';
 import { CONNECTION_LOSS } from './errors.ts';
 import type { Address, ConnectionManager, Failure } from './load.ts';
 

@@ -3,11 +3,11 @@
  * session has its own connection, and its keys are ephemeral znodes; all other calls share one connection.
  */
 import { Buffer } from 'node:buffer';
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, TimeoutError, type QuorateError } from '../../../base/core/errors.ts';
-import { WakeablePause } from '../../../base/waiting/index.ts';
-import { EngineCalls } from '../../../io/client/engine-calls.ts';
-import type { ServerSettings } from '../../../io/client/settings.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError, TimeoutError, type QuorateError } from '../../../core/errors.ts';
+import { WakeablePause } from '../../../core/waiting/index.ts';
+import { EngineCalls } from '../../../engines/client/engine-calls.ts';
+import type { ServerSettings } from '../../../engines/client/settings.ts';
 import { reportUnlessOutage } from '../background.ts';
 import type { EngineSession, PutConditions, StoreEngine, WriteConditions } from '../engine.ts';
 import type { Entry } from '../entry.ts';

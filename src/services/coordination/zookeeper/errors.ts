@@ -1,5 +1,5 @@
-import { QuorateError } from '../../../base/core/errors.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import { SessionLostError } from '../errors.ts';
 
 /** The ZooKeeper codes that mean that the znodes were not in the expected state. */

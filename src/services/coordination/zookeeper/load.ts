@@ -1,7 +1,7 @@
 import type { Buffer } from 'node:buffer';
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { requireInstalled, missingPackageError } from '../../../base/core/optional-package.ts';
+import { requireInstalled, missingPackageError } from '../../../core/optional-package.ts';
 
 /** Types for the parts of `node-zookeeper-client` that are used. The package ships none. */
 export interface ZooKeeperPackage {

@@ -1,4 +1,4 @@
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
 
 /**
  * Maps keys to znode paths: `a/b` becomes `+a/=b`. An ephemeral znode cannot have children, so a key (`=`) and a folder

@@ -1,4 +1,4 @@
-import { evictOldest } from '../../../base/collections/evict.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
 import type { Entry } from '../entry.ts';
 import { listEntries, type ZnodeReader } from './listing.ts';
 import type { Stat } from './load.ts';

@@ -2,20 +2,20 @@
  * The job engine of an embedded cluster. It turns each engine call into a command or query of the replicated job state,
  * and avoids log writes where it can.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { systemRandom } from '../../../base/core/system.ts';
-import { backOffMs, sleepInBackground, soon, Lifetime } from '../../../base/waiting/index.ts';
-import { outsideTrace } from '../../../io/requests/traced.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { isSessionFailure, isTooLarge } from '../../../replication/sessions/retrying-call.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { withUnknownOutcome } from '../../../core/outcome.ts';
+import { systemRandom } from '../../../core/system.ts';
+import { backOffMs, sleepInBackground, soon, Lifetime } from '../../../core/waiting/index.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
+import { outsideTrace } from '../../../host/requests/traced.ts';
+import { isSessionFailure, isTooLarge } from '../../../host/sessions/retrying-call.ts';
 import type { WithPayloadLimit } from '../../../replication/state/client.ts';
 import type { Calls } from '../../../replication/state/define.ts';
 import { BACK_OFF } from '../../engine-client/link.ts';
-import type * as Engine from '../engine.ts';
 import type { EngineResult, Page } from '../engine-parts.ts';
+import type * as Engine from '../engine.ts';
 import { fromWireJob, type SweepRule } from './read.ts';
 import type { Topic } from './rows.ts';
 import type { ClaimResult, JobsState } from './state.ts';

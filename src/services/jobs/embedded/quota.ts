@@ -2,7 +2,7 @@
  * Enforces the memory quota of the embedded job engine by evicting done and cancelled jobs. Cancelled jobs share the
  * `dead` list with failed jobs, and may be evicted only if the queue's `keepsDead` is `false`.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import type { Usage } from '../../../replication/state/capacity.ts';
 import { fitsReserve, isSmallTenant } from '../../engine-client/reserve.ts';
 import { MAX_CALL_BYTES, type Claim, type Settlement } from '../engine.ts';

@@ -2,7 +2,7 @@
  * Read-only helpers for the queries of the embedded job engine. Jobs are identified by an internal `number`. A row's
  * `at` is the time the job becomes ready while it waits, and its finish time afterwards.
  */
-import { byteLength } from '../../../base/core/utf8.ts';
+import { byteLength } from '../../../core/utf8.ts';
 import { cancelMarkOf } from '../engine-parts.ts';
 import {
   MAX_RESPONSE_BYTES,

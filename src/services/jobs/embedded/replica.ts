@@ -1,5 +1,5 @@
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
 import {
   CLIENT_KEYS,
   openClient,
@@ -10,9 +10,9 @@ import {
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import { openReplica, REPLICA_KEYS, type Replica, type ReplicaOptions } from '../../../replication/state/replica.ts';
 import type { WithoutState } from '../../coordination/embedded/replica.ts';
-import { Jobs } from '../jobs.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
 import { createOperatorView } from '../../engine-client/member.ts';
+import { Jobs } from '../jobs.ts';
 import type { JobsOptions } from '../link.ts';
 import { EmbeddedEngine } from './engine.ts';
 import { jobsState, type JobsLimits, type JobsState } from './state.ts';

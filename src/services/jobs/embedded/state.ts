@@ -2,7 +2,7 @@
  * The commands and queries of the embedded job engine's replicated state. A worker leases jobs with `claim`, reports on
  * them with `settle`, or does both at once with `exchange`.
  */
-import { checkNumber } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../core/options.ts';
 import { defineBuiltInState } from '../../../replication/state/define.ts';
 import { isExemptFromDedup } from '../engine-parts.ts';
 import { MAX_BATCH } from '../engine.ts';
@@ -19,8 +19,8 @@ import type {
 import { claimJobs, nextInMs, readStalls, type ClaimScope } from './claim.ts';
 import { isCancelled } from './history.ts';
 import { pageOf, pageOfDelayed, pageOfKey } from './lists.ts';
-import { bytesOf, countsOf, outcomesOf, expiredJobs, toWireJob, type WireJob, type SweepRule } from './read.ts';
 import { changesRetention, dropOversizedResult, enforceQuota, usageOf } from './quota.ts';
+import { bytesOf, countsOf, outcomesOf, expiredJobs, toWireJob, type WireJob, type SweepRule } from './read.ts';
 import {
   collections,
   firstRow,

@@ -2,7 +2,7 @@
  * The state transitions of jobs in the embedded engine. A row's `at` is the time that it is indexed by: when the job
  * can start, when its lease expires, or when it finished. It is `null` while the job waits for its key or its children.
  */
-import { MIN_RESTORED_INDEX } from '../../../replication/log/restored-index.ts';
+import { MIN_RESTORED_INDEX } from '../../../host/log/restored-index.ts';
 import { dueAtOf, cancelMarkOf, CANCEL_MARKS } from '../engine-parts.ts';
 import { CANCELLED_OUTCOME, MAX_BATCH, queueFull } from '../engine.ts';
 import type { CancelMode, ChildOutcome, NewJob, Settlement } from '../engine.ts';

@@ -1,5 +1,5 @@
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { closeOnSignals } from '../../../core/waiting/close-on-signals.ts';
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
@@ -12,9 +12,9 @@ import {
 import type { InStatefulSet } from '../../../replication/state/node/stateful-set.ts';
 import type { WithoutState } from '../../coordination/embedded/replica.ts';
 import { defaultMaxBytes } from '../../coordination/node/heap.ts';
+import { LINK_KEYS } from '../../engine-client/link.ts';
 import { clientJobs, GROUP, openMemberJobs, type ClientJobs, type MemberJobs } from '../embedded/replica.ts';
 import { jobsState, type JobsLimits } from '../embedded/state.ts';
-import { LINK_KEYS } from '../../engine-client/link.ts';
 import type { JobsOptions } from '../link.ts';
 
 /** Options of {@link openJobs}: the options of `Jobs`, and those of `openMember` except `state`. */

@@ -1,12 +1,12 @@
-import { INTERNALS } from '../../../base/core/copies.ts';
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
-import type { EngineTlsOptions } from '../../../io/client/tls.ts';
-import type { RedisAccess } from '../../../io/redis/address.ts';
-import { loadRedis } from '../../../io/redis/connection.ts';
-import { checkScriptOptions, SCRIPT_OPTION_KEYS } from '../../../io/redis/script-client.ts';
-import { Jobs } from '../jobs.ts';
+import { INTERNALS } from '../../../core/copies.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import type { EngineTlsOptions } from '../../../engines/client/tls.ts';
+import type { RedisAccess } from '../../../engines/redis/address.ts';
+import { loadRedis } from '../../../engines/redis/connection.ts';
+import { checkScriptOptions, SCRIPT_OPTION_KEYS } from '../../../engines/redis/script-client.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
+import { Jobs } from '../jobs.ts';
 import type { JobsOptions } from '../link.ts';
 import { RedisJobEngine } from './engine.ts';
 

@@ -1,5 +1,5 @@
-import { stringifyStored } from '../../../base/codec/stored-json.ts';
-import type { Clock } from '../../../base/core/clock.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { stringifyStored } from '../../../core/codec/stored-json.ts';
 import { restoresDates, type Definition } from './definition.ts';
 import { checksumOf, redefine, REMEMBER_MS, type Redefinition } from './plan.ts';
 import type { ScheduleRecord } from './record.ts';

@@ -1,9 +1,9 @@
-import { withDatesAsStrings } from '../../../base/codec/stored-json.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber } from '../../../base/core/options.ts';
+import { withDatesAsStrings } from '../../../core/codec/stored-json.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { encode } from '../../engine-client/strings.ts';
 import { MAX_BATCH, MAX_TEXT_BYTES } from '../engine.ts';
 import { MAX_MS } from '../rules.ts';
-import { encode } from '../../engine-client/strings.ts';
 import { decode } from '../values.ts';
 import { foreignSyntaxError } from './foreign-syntax.ts';
 import { timingOf, type Trigger } from './timing.ts';

@@ -2,7 +2,7 @@
  * Detects cron expressions and time zones from other systems that would be misread here. Only new definitions are
  * checked: stored ones keep running.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
 import { timingOf, type Trigger } from './timing.ts';
 
 /** Abbreviations that the platform reads as a far-away zone, each with the zone that people mean. */

@@ -2,14 +2,14 @@
  * Defines, lists and removes the schedules of a job queue. By default, each process that defines a schedule runs a loop
  * that adds its jobs. With `runBy: 'workers'`, the queue's workers add them instead.
  */
-import { evictOldest } from '../../../base/collections/evict.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber } from '../../../base/core/options.ts';
-import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
-import { asOneCall } from '../../../base/core/outcome.ts';
-import type { WarningCode } from '../../../base/core/warning-codes.ts';
-import { checkSignal, Lifetime } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { asOneCall } from '../../../core/outcome.ts';
+import { refuseUnknownKeys } from '../../../core/unknown-keys.ts';
+import { checkSignal, Lifetime } from '../../../core/waiting/index.ts';
+import type { WarningCode } from '../../../core/warning-codes.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { createDraft } from '../draft.ts';
 import { MAX_BATCH, type ScheduleChange } from '../engine.ts';
 import type { JobsLink } from '../link.ts';
@@ -17,8 +17,8 @@ import type { QueueRules } from '../rules.ts';
 import { checkDefinition, DEFINITION_KEYS, type Definition, type ScheduleDefinition } from './definition.ts';
 import { ScheduleLoop, type ScheduleSnapshot } from './loop.ts';
 import { checksumOf, redefine } from './plan.ts';
-import type { ScheduleInfo } from './record.ts';
 import { ScheduleQuota } from './quota.ts';
+import type { ScheduleInfo } from './record.ts';
 import { createScheduleChange, checkSize, createScheduleSnapshot, readPage } from './stored.ts';
 
 /** What this process knows about its work on a schedule. */

@@ -2,17 +2,17 @@
  * Schedules that need no job queue. The schedule is a record in a coordination store, whose `open` field lists the
  * scheduled times (slots) whose runs have not finished.
  */
-import { checkStorable } from '../../../base/codec/stored-json.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
-import { checkHandler } from '../../../base/core/callback-results.ts';
-import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
-import { Reporter } from '../../../base/core/report.ts';
-import { systemRandom } from '../../../base/core/system.ts';
-import type { WarningCode } from '../../../base/core/warning-codes.ts';
-import { checkSignal, onAbort, withTimeout } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { checkHandler } from '../../../core/callback-results.ts';
+import { checkStorable } from '../../../core/codec/stored-json.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { asOneCall, type TrackWrite } from '../../../core/outcome.ts';
+import { Reporter } from '../../../core/report.ts';
+import { systemRandom } from '../../../core/system.ts';
+import { refuseUnknownKeys } from '../../../core/unknown-keys.ts';
+import { checkSignal, onAbort, withTimeout } from '../../../core/waiting/index.ts';
+import type { WarningCode } from '../../../core/warning-codes.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { createStoreReporter } from '../../coordination/background.ts';
 import { internalsOf } from '../../coordination/internals.ts';
 import type { CoordinationStore } from '../../coordination/store.ts';

@@ -2,12 +2,12 @@
  * The polling loop that each replica runs for a schedule. When a scheduled time (a slot) is due, the replicas race to
  * advance the stored record with a compare-and-set, and the winner's write creates the run.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { backOffMs, expectWork, holdProcess, WakeablePause, Lifetime } from '../../../base/waiting/index.ts';
-import { outsideTrace } from '../../../io/requests/traced.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import type { Report } from '../../../core/report.ts';
+import { backOffMs, expectWork, holdProcess, WakeablePause, Lifetime } from '../../../core/waiting/index.ts';
+import { outsideTrace } from '../../../host/requests/traced.ts';
 import { BACK_OFF } from '../../engine-client/link.ts';
 import { DefinitionContest } from './contest.ts';
 import type { Definition } from './definition.ts';

@@ -2,13 +2,13 @@
  * The state transitions of a stored schedule, as pure functions shared by queues and coordination stores. A slot is a
  * time at which the schedule is due.
  */
-import { crc32 } from '../../../base/core/crc32.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import { encoder } from '../../../base/core/utf8.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { encoder } from '../../../core/utf8.ts';
 import { restoresDates, triggerOf, type Definition } from './definition.ts';
-import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.ts';
 import { foreignSyntaxError } from './foreign-syntax.ts';
+import { FORMAT, GRACE_MS, readRecord, type ScheduleRecord } from './record.ts';
 import { timingOf, type Timing } from './timing.ts';
 
 /** How long a replaced definition is remembered, so that an outdated replica cannot restore it. */

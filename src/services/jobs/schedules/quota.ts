@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { KeyedMutex } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { KeyedMutex } from '../../../core/waiting/index.ts';
 
 /** How long a count of the free quota is cached. */
 const COUNT_TTL_MS = 1000;

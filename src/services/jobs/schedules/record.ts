@@ -1,7 +1,7 @@
 /** The stored form of a schedule, and its parser. A slot is a time at which the schedule is due. */
-import { parseStored } from '../../../base/codec/stored-json.ts';
-import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { isCount } from '../../../base/core/parsing.ts';
+import { parseStored } from '../../../core/codec/stored-json.ts';
+import { MalformedError, QuorateError } from '../../../core/errors.ts';
+import { isCount } from '../../../core/parsing.ts';
 import { checkRules, triggerOf, type Definition, type ScheduleDefinition } from './definition.ts';
 
 /** The version of the stored format. */

@@ -1,4 +1,4 @@
-import { exponentialMs } from '../../../base/waiting/index.ts';
+import { exponentialMs } from '../../../core/waiting/index.ts';
 
 /** Keeps a polling loop from spinning while the engine's clock is stalled just before a schedule is due. */
 export class StalledClockGuard {

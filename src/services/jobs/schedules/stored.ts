@@ -2,9 +2,9 @@
  * Reads and writes the schedules in a job engine. A slot is a time at which a schedule is due, and an open run is a
  * slot's unfinished job.
  */
-import { stringifyStored } from '../../../base/codec/stored-json.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { byteLength } from '../../../base/core/utf8.ts';
+import { stringifyStored } from '../../../core/codec/stored-json.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { byteLength } from '../../../core/utf8.ts';
 import { createDraft } from '../draft.ts';
 import type { JobEngine, NewJob, ScheduleChange } from '../engine.ts';
 import type { JobsLink } from '../link.ts';

@@ -1,8 +1,8 @@
 import { Cron } from 'croner';
-import { evictOldest } from '../../../base/collections/evict.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { dateAt } from '../../../base/core/system.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { dateAt } from '../../../core/system.ts';
 
 /** When a schedule is due. */
 export type Trigger = { readonly cron: string; readonly zone: string } | { readonly everyMs: number };

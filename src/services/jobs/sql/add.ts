@@ -4,14 +4,14 @@
  * by its parent's `family` id and its index, `place`. The table `notes` holds wake-up rows, which make the next claim
  * check a key.
  */
-import { classifySqlError } from '../../../io/sql/errors.ts';
+import { classifySqlError } from '../../../engines/sql/errors.ts';
+import type { Columns } from '../../../engines/sql/session.ts';
+import { numberOrNull, raw, textOf } from '../../../engines/sql/template.ts';
 import { dueAtOf } from '../engine-parts.ts';
 import { queueFull, type NewJob } from '../engine.ts';
 import { insertWithinLimit, insertInPostgres } from './postgres.ts';
 import type { Parent } from './rows.ts';
 import type { JobSession } from './session.ts';
-import type { Columns } from '../../../io/sql/session.ts';
-import { numberOrNull, raw, textOf } from '../../../io/sql/template.ts';
 import { adjustQueueSizes, mergeSizes, type SizeEstimates } from './sizes.ts';
 import { BEHIND, DEAD, LATER, positionOf, RUNNING, STARTED, qualify } from './tables.ts';
 import { movedToken } from './tokens.ts';

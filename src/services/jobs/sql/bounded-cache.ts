@@ -1,4 +1,4 @@
-import { evictOldest } from '../../../base/collections/evict.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
 
 /** Equals the maximum `concurrency` of a worker, so that the cache can hold an entry for each running job. */
 const MAX_ENTRIES = 10_000;

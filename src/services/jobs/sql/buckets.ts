@@ -1,6 +1,6 @@
+import { sql, textOf, type Sql } from '../../../engines/sql/template.ts';
 import { MAX_BATCH, type JobLimits, type JobRate } from '../engine.ts';
 import type { JobSession } from './session.ts';
-import { sql, textOf, type Sql } from '../../../io/sql/template.ts';
 
 /** The tolerance for rounding errors in a bucket's refill time. */
 const SLACK_MS = 0.001;

@@ -6,9 +6,9 @@
  * identified by its parent's `family` and its index, `place`. A wake-up row in the table `notes` makes the next claim
  * recheck a key or a parent.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { Columns } from '../../../io/sql/session.ts';
-import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../io/sql/template.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { Columns } from '../../../engines/sql/session.ts';
+import { joinSql, numberOrNull, raw, sql, textOrNull } from '../../../engines/sql/template.ts';
 import { CANCEL_MARKS } from '../engine-parts.ts';
 import { CANCELLED_OUTCOME, type CancelMode, type ChildOutcome, type Settlement } from '../engine.ts';
 import { initialColumns } from './add.ts';

@@ -4,15 +4,15 @@
  * until it is the next of its key, and `HELD` while that key is at `keyConcurrency`. A wake-up row makes the next claim
  * recheck a key.
  */
+import { numberOrNull, raw, sql, type Sql } from '../../../engines/sql/template.ts';
 import { KEY_FULL_DELAY_MS } from '../engine-parts.ts';
 import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type JobLimits } from '../engine.ts';
 import { Buckets } from './buckets.ts';
-import { selectHeld, selectWakeups, readKeyHeads, readQueuedByKey, processWakeups, type KeyHead } from './wakeups.ts';
 import { ENTRY_COLUMNS, type JobEntry } from './rows.ts';
 import type { JobChange, JobSession } from './session.ts';
-import { numberOrNull, raw, sql, type Sql } from '../../../io/sql/template.ts';
 import { DELAYED, HELD, positionOf, READY, RUNNING, STARTED, THROTTLED, qualify } from './tables.ts';
 import { allocateSerials, nextToken } from './tokens.ts';
+import { selectHeld, selectWakeups, readKeyHeads, readQueuedByKey, processWakeups, type KeyHead } from './wakeups.ts';
 
 /** The jobs that a claim has started, with their rows as they were before the claim. */
 interface StartedJobs {

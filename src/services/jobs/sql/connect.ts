@@ -1,5 +1,5 @@
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import type { EngineTlsOptions } from '../../../io/client/tls.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import type { EngineTlsOptions } from '../../../engines/client/tls.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
 import { openWithPool } from '../../engine-client/postgres.ts';
 import { SqlJobs, type SqlJobsOptions } from './sql-jobs.ts';

@@ -1,14 +1,14 @@
-import type { Outcome } from '../../../base/core/errors.ts';
-import type { TableAccess } from '../../../io/sql/table-access.ts';
-import { sql, textOrNull } from '../../../io/sql/template.ts';
+import type { Outcome } from '../../../core/errors.ts';
+import type { TableAccess } from '../../../engines/sql/table-access.ts';
+import { sql, textOrNull } from '../../../engines/sql/template.ts';
 import type { Claim, Exchanged, Settlement } from '../engine.ts';
+import { BoundedCache } from './bounded-cache.ts';
 import { renew, settle, type ChangeResult } from './changes.ts';
 import { hasLimits, readSummary, startOnce, msUntilClaimable } from './claim.ts';
 import { FLOOR_MS, ClaimHints, probeSnapshot } from './hints.ts';
 import { PlanCache } from './plans.ts';
 import { claimInPostgres, type ClaimOutcome } from './postgres-claim.ts';
 import { settleInPostgres } from './postgres.ts';
-import { BoundedCache } from './bounded-cache.ts';
 import { JOB_COLUMNS } from './rows.ts';
 import type { JobSession } from './session.ts';
 import { qualify } from './tables.ts';

@@ -1,5 +1,5 @@
 /** Tells a worker what has happened to the jobs that it holds, without writing to them. */
-import { sql, textOf } from '../../../io/sql/template.ts';
+import { sql, textOf } from '../../../engines/sql/template.ts';
 import type { CompletionState, HeldJob } from '../engine-parts.ts';
 import { HAS_CANCEL_MARK } from './rows.ts';
 import type { JobSession } from './session.ts';

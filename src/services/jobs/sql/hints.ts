@@ -2,8 +2,8 @@
  * Keeps PostgreSQL claims fast while a long-lived snapshot prevents vacuuming. For a ready job, the column `tier` is
  * its negated priority, and `moment` is the time at which it became ready.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { sql, textOrNull } from '../../../io/sql/template.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { sql, textOrNull } from '../../../engines/sql/template.ts';
 import type { JobSession } from './session.ts';
 import { READY } from './tables.ts';
 

@@ -3,18 +3,18 @@
  * size, full token buckets, and wake-up rows, which ask for a key to be rechecked. For a finished job, the column
  * `moment` is its finish time in microseconds.
  */
-import type { Locking } from '../../../io/sql/session.ts';
-import { raw, sql, type Sql } from '../../../io/sql/template.ts';
+import type { Locking } from '../../../engines/sql/session.ts';
+import { raw, sql, type Sql } from '../../../engines/sql/template.ts';
 import { OWN_ID_MARKER } from '../engine-parts.ts';
 import { CANCELLED_OUTCOME, MAX_BATCH, type JobEngine } from '../engine.ts';
 import { MAX_COUNT } from '../rules.ts';
 import { fullBuckets, removeFullBuckets } from './buckets.ts';
-import { selectWakeups, processWakeups } from './wakeups.ts';
 import { ENTRY_COLUMNS } from './rows.ts';
 import type { JobSession } from './session.ts';
 import { mergeSizes, selectSizes } from './sizes.ts';
 import { STAGES } from './tables.ts';
 import { leaveTombstones, tombstones } from './tokens.ts';
+import { selectWakeups, processWakeups } from './wakeups.ts';
 
 export type SweepRule = Parameters<JobEngine['sweep']>[1];
 

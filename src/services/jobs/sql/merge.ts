@@ -9,8 +9,8 @@
  *
  * A job's `standing` is its position within its key, and `family` links it to its children; see `tables.ts`.
  */
-import type { Row } from '../../../io/sql/query.ts';
-import { joinSql, raw, sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { joinSql, raw, sql, textOf, type Sql } from '../../../engines/sql/template.ts';
 import { isExemptFromDedup } from '../engine-parts.ts';
 import { MAX_BATCH, type UpsertedJob } from '../engine.ts';
 import { decode, type Meta } from '../values.ts';

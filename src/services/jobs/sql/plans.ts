@@ -1,7 +1,7 @@
 /** Makes PostgreSQL replan the job engine's prepared statements as the tables grow or shrink. */
-import { markPrepared } from '../../../io/sql/prepared.ts';
-import type { Row } from '../../../io/sql/query.ts';
-import { raw, sql, type Sql } from '../../../io/sql/template.ts';
+import { markPrepared } from '../../../engines/sql/prepared.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { raw, sql, type Sql } from '../../../engines/sql/template.ts';
 import type { JobSession } from './session.ts';
 
 /** The tables that claims and settlements search. */

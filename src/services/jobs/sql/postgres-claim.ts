@@ -5,18 +5,18 @@
  * rank) and `moment` (a timestamp) order the jobs in a stage. The table `notes` holds wake-up rows, which name keys
  * whose next job may be unblocked.
  */
-import type { Row } from '../../../io/sql/query.ts';
-import { NOTHING, type Locking } from '../../../io/sql/session.ts';
-import { raw, sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { NOTHING, type Locking } from '../../../engines/sql/session.ts';
+import { raw, sql, textOf, type Sql } from '../../../engines/sql/template.ts';
 import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type Claimed, type Settlement } from '../engine.ts';
 import { LOCKED_RETRY_MS, receiptKeyOf } from './claim.ts';
-import { selectWakeups } from './wakeups.ts';
 import { PlanCache, opaqueParam } from './plans.ts';
 import { settleCtes } from './postgres.ts';
 import { bytesOf, JOB_COLUMNS } from './rows.ts';
 import type { JobSession } from './session.ts';
 import { DELAYED, HELD, LATER, NEXT, PARENT, READY, RUNNING, STARTED, THROTTLED } from './tables.ts';
 import { claimedJobOf, nextToken, SERVER_ID } from './tokens.ts';
+import { selectWakeups } from './wakeups.ts';
 
 /**
  * How long a worker waits while another claim is processing the wake-up rows. That claim wakes it sooner, unless it

@@ -3,16 +3,16 @@
  * dialects share. The column `line` is a job's `queue/key`, `moment` is the timestamp that orders its stage, and the
  * table `notes` holds wake-up rows; see `tables.ts`.
  */
-import { markPrepared } from '../../../io/sql/prepared.ts';
-import type { Row } from '../../../io/sql/query.ts';
+import { markPrepared } from '../../../engines/sql/prepared.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { NOTHING, type Columns } from '../../../engines/sql/session.ts';
+import { raw, sql, textOrNull, type Sql } from '../../../engines/sql/template.ts';
+import { NOW_MICROS_SQL } from '../../../engines/sql/time.ts';
+import { channelOf } from '../../../engines/sql/wake-notifier.ts';
 import type { Settlement } from '../engine.ts';
 import { opaqueParam, type PlanCache } from './plans.ts';
 import { HAS_CANCEL_MARK } from './rows.ts';
-import { channelOf } from '../../../io/sql/wake-notifier.ts';
 import type { JobSession } from './session.ts';
-import { NOTHING, type Columns } from '../../../io/sql/session.ts';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
-import { raw, sql, textOrNull, type Sql } from '../../../io/sql/template.ts';
 import { transitionOf, READY, RUNNING, qualify } from './tables.ts';
 
 const NEW_JOB_COLUMNS = `queue text, path text, job_key text, line text, stage smallint, tier integer, moment bigint, priority smallint,

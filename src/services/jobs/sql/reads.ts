@@ -3,9 +3,10 @@
  * is its position within that key, and `moment` is the timestamp that orders its stage. A child is identified by its
  * parent's `family` and its index, `place`.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
 
-import { NOTHING } from '../../../io/sql/session.ts';
+import { NOTHING } from '../../../engines/sql/session.ts';
+import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../engines/sql/template.ts';
 import type { EngineResult, Page } from '../engine-parts.ts';
 import {
   MAX_BATCH,
@@ -17,11 +18,10 @@ import {
   type JobState,
   type StoredJob,
 } from '../engine.ts';
-import { readKeyHeads } from './wakeups.ts';
 import { bytesOf, truncateToResponse, JOB_COLUMNS, jobOf, entryOf, type JobEntry } from './rows.ts';
 import type { JobSession } from './session.ts';
-import { numberOrNull, raw, sql, textOf, textOrNull } from '../../../io/sql/template.ts';
 import { BEHIND, DELAYED, HELD, LATER, PARENT, READY, RUNNING, STAGES, STARTED, stateOf, qualify } from './tables.ts';
+import { readKeyHeads } from './wakeups.ts';
 
 export async function get(session: JobSession, queue: string, id: string): Promise<StoredJob | null> {
   const [row] =

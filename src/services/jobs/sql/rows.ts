@@ -1,9 +1,9 @@
 /** The column lists for reading the `jobs` table, and the functions that decode its rows. */
-import type { SqlDialect } from '../../../io/sql/database.ts';
-import type { Row } from '../../../io/sql/query.ts';
+import type { SqlDialect } from '../../../engines/sql/database.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { numberOrNull, raw, sql, textOf, textOrNull, type Sql } from '../../../engines/sql/template.ts';
 import { cancelMarkOf, CANCEL_MARKS } from '../engine-parts.ts';
 import { MAX_RESPONSE_BYTES, type CancelMode, type StoredJob } from '../engine.ts';
-import { numberOrNull, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.ts';
 import { RUNNING, stateOf } from './tables.ts';
 
 /** A job's row without its string payloads. `tables.ts` explains the columns. */

@@ -1,9 +1,9 @@
 /**
  * Stores schedules in the SQL job engine. Their due times are indexed in `rates`, a general table of named timestamps.
  */
-import type { Row } from '../../../io/sql/query.ts';
-import { NOTHING } from '../../../io/sql/session.ts';
-import { sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { NOTHING } from '../../../engines/sql/session.ts';
+import { sql, textOf, type Sql } from '../../../engines/sql/template.ts';
 import type { EngineResult } from '../engine-parts.ts';
 import type { ScheduleChange, StoredSchedule } from '../engine.ts';
 import type { JobSession } from './session.ts';

@@ -1,6 +1,6 @@
-import { NOTHING, SqlSession, type Columns, type Locking } from '../../../io/sql/session.ts';
-import { affectedRows, type Row } from '../../../io/sql/query.ts';
-import { toBatches, joinSql, raw, sql, type Sql } from '../../../io/sql/template.ts';
+import { affectedRows, type Row } from '../../../engines/sql/query.ts';
+import { NOTHING, SqlSession, type Columns, type Locking } from '../../../engines/sql/session.ts';
+import { toBatches, joinSql, raw, sql, type Sql } from '../../../engines/sql/template.ts';
 import { bytesOf, ENTRY_COLUMNS, entryOf, JOB_COLUMNS, ENTRY_WITH_CANCEL_MARK, type JobEntry } from './rows.ts';
 import type { Table } from './tables.ts';
 

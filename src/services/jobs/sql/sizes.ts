@@ -1,6 +1,6 @@
 /** A queue's size is its number of unfinished jobs: the sum of its delta rows in the table `sizes`. */
-import type { Clock } from '../../../base/core/clock.ts';
-import { sql, type Sql } from '../../../io/sql/template.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { sql, type Sql } from '../../../engines/sql/template.ts';
 import { MAX_BATCH } from '../engine.ts';
 import { BoundedCache } from './bounded-cache.ts';
 import type { JobSession } from './session.ts';

@@ -3,35 +3,35 @@
  * waiting workers afterwards. Writers append bookkeeping rows to avoid lock contention, and compaction merges or
  * consumes those rows.
  */
-import type { Cancel } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { waitAtMost, withTimeout, Lifetime } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { isLockTimeout } from '../../../io/sql/errors.ts';
-import type { DriverQuery } from '../../../io/sql/query.ts';
-import type { Locking } from '../../../io/sql/session.ts';
-import { afterCommit, statementsOf } from '../../../io/sql/statements.ts';
-import type * as Engine from '../engine.ts';
-import { TableAccess, type Connections } from '../../../io/sql/table-access.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { waitAtMost, withTimeout, Lifetime } from '../../../core/waiting/index.ts';
+import { isLockTimeout } from '../../../engines/sql/errors.ts';
+import type { DriverQuery } from '../../../engines/sql/query.ts';
+import type { Locking } from '../../../engines/sql/session.ts';
+import { afterCommit, statementsOf } from '../../../engines/sql/statements.ts';
+import { TableAccess, type Connections } from '../../../engines/sql/table-access.ts';
+import { WakeNotifier } from '../../../engines/sql/wake-notifier.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { EngineResult, HeldJob, InternalEngine, Page } from '../engine-parts.ts';
+import type * as Engine from '../engine.ts';
 import { add } from './add.ts';
+import { BoundedCache } from './bounded-cache.ts';
 import { cancel, complete, deleteIfDone, remove, retry, runNow, type ChangeResult } from './changes.ts';
 import { hasLimits, readSummary } from './claim.ts';
 import { Exchanger, type RunChange } from './exchanger.ts';
 import { completionStates, stillRunning } from './held.ts';
+import { planSweep, sweep, compactQueue, type SweepRule } from './maintenance.ts';
+import { requestMerges, withMergeRule } from './merge.ts';
 import { notifyOnCommit } from './postgres.ts';
 import * as reads from './reads.ts';
-import { BoundedCache } from './bounded-cache.ts';
 import type { JobEntry } from './rows.ts';
 import * as schedules from './schedules.ts';
 import { JobSession } from './session.ts';
 import { SizeEstimates } from './sizes.ts';
 import { schemaOf, stateOf, qualify } from './tables.ts';
 import { advanceSerials } from './tokens.ts';
-import { planSweep, sweep, compactQueue, type SweepRule } from './maintenance.ts';
-import { requestMerges, withMergeRule } from './merge.ts';
 import { upsert } from './upsert.ts';
-import { WakeNotifier } from '../../../io/sql/wake-notifier.ts';
 
 /** How long `add` and `close` wait for work in the background. */
 const BACKGROUND_MS = 1000;

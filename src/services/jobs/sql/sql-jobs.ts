@@ -1,9 +1,9 @@
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { borrowConnections, type Connections } from '../../../io/sql/table-access.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
-import { Jobs } from '../jobs.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { borrowConnections, type Connections } from '../../../engines/sql/table-access.ts';
+import { checkDatabase, checkTable } from '../../../engines/sql/table.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';
+import { Jobs } from '../jobs.ts';
 import type { JobsOptions } from '../link.ts';
 import { SqlEngine } from './sql-engine.ts';
 

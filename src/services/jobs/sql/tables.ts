@@ -2,9 +2,9 @@
  * The schema of the SQL job engine. A job is found by `path` (`queue/id`), and grouped with the other jobs of its key
  * by `line` (`queue/key`). A child's outcome is stored under its parent's `family` id and its own index, `place`.
  */
-import type { SqlDialect } from '../../../io/sql/database.ts';
-import { createTableSql, exactTextTypes } from '../../../io/sql/schema.ts';
-import { columnTypes } from '../../../io/sql/table.ts';
+import type { SqlDialect } from '../../../engines/sql/database.ts';
+import { createTableSql, exactTextTypes } from '../../../engines/sql/schema.ts';
+import { columnTypes } from '../../../engines/sql/table.ts';
 import type { JobState, Settlement } from '../engine.ts';
 
 /**

@@ -8,9 +8,9 @@
  * For a job without a key, the token is at least the number of seconds since {@link EPOCH_MS}. That value fits
  * the 32-bit column `token`.
  */
-import type { Row } from '../../../io/sql/query.ts';
-import { NOTHING } from '../../../io/sql/session.ts';
-import { raw, sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { NOTHING } from '../../../engines/sql/session.ts';
+import { raw, sql, textOf, type Sql } from '../../../engines/sql/template.ts';
 import type { Claimed } from '../engine.ts';
 import { jobOf, type JobEntry } from './rows.ts';
 import type { JobSession } from './session.ts';

@@ -2,15 +2,15 @@
  * Implements the `ifWaiting` option on SQL: a new job is dropped in favor of, or overwrites, the last unstarted job
  * with the same key.
  */
-import { sql } from '../../../io/sql/template.ts';
-import type { NewJob, UpsertedJob } from '../engine.ts';
+import { sql } from '../../../engines/sql/template.ts';
 import { dueAtOf } from '../engine-parts.ts';
+import type { NewJob, UpsertedJob } from '../engine.ts';
 import { reschedule } from './changes.ts';
 import { lockIfReplaceable, processMergeRequests, type Replaceable } from './merge.ts';
-import { readKeyHeads, queryPerKey } from './wakeups.ts';
 import { ENTRY_COLUMNS } from './rows.ts';
 import type { JobSession } from './session.ts';
 import { LATER, qualify } from './tables.ts';
+import { readKeyHeads, queryPerKey } from './wakeups.ts';
 
 /**
  * Merges `jobs` into the waiting jobs of their keys where possible. Returns the resulting id of each, and the jobs that

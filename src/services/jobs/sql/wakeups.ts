@@ -6,12 +6,12 @@
  * These rows are read under the queue lock, before the jobs that they refer to, and only the rows that were read are
  * deleted. So no order of commits can leave a job blocked forever.
  */
-import { NOTHING } from '../../../io/sql/session.ts';
+import { NOTHING } from '../../../engines/sql/session.ts';
+import { joinSql, raw, sql, textOf, textOrNull, type Sql } from '../../../engines/sql/template.ts';
 import { MAX_BATCH } from '../engine.ts';
 import { mergeRequested } from './merge.ts';
 import { ENTRY_COLUMNS, entryOf, type JobEntry } from './rows.ts';
 import type { JobSession } from './session.ts';
-import { joinSql, raw, sql, textOf, textOrNull, type Sql } from '../../../io/sql/template.ts';
 import { DELAYED, HELD, LATER, NEXT, PARENT, positionOf, READY, RUNNING, STARTED } from './tables.ts';
 
 /**

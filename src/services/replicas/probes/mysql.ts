@@ -1,7 +1,7 @@
 /** Reads the role and replication position of a MariaDB or MySQL server from its global transaction ids (GTIDs). */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { NOW_MICROS_SQL } from '../../../engines/sql/time.ts';
 import type { LogMark, Observation, Probe } from '../observation.ts';
 import { queryStrings } from './row.ts';
 

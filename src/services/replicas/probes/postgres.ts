@@ -2,9 +2,9 @@
  * Reads the role and write-ahead log (WAL) position of a PostgreSQL server. In the resulting `LogMark`, `log` is the
  * cluster's system identifier, `writer` the timeline, and `index` the LSN.
  */
-import { evictOldest } from '../../../base/collections/evict.ts';
-import { classifySqlError } from '../../../io/sql/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
+import { classifySqlError } from '../../../engines/sql/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import type { LogMark, Observation, Probe } from '../observation.ts';
 import { queryStrings } from './row.ts';
 

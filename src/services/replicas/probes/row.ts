@@ -1,5 +1,5 @@
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 
 /**
  * Queries one row, and returns its values as strings, whatever types the driver uses. NULL becomes the empty string.

@@ -2,12 +2,12 @@
  * Copies missing record files from other members. A snapshot lists the files without containing them, so a member that
  * restores one must fetch the ranges that it lacks.
  */
-import { isBytes, joinBytes } from '../../../base/core/bytes.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { MalformedError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { findDamage, type FrameRange, type RecordFile } from '../../../io/driver/record-files.ts';
+import { isBytes, joinBytes } from '../../../core/bytes.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { MalformedError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Report } from '../../../core/report.ts';
+import { findDamage, type FrameRange, type RecordFile } from '../../../storage/record-files.ts';
 import type { Disk } from './disk.ts';
 import { SEGMENT_NAME } from './partition.ts';
 import type { StreamsState } from './state.ts';

@@ -1,6 +1,6 @@
 /** Manages the keys that encrypt the record files of embedded streams. */
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { Journal, JournalRecord } from '../../../base/core/journal.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { Journal, JournalRecord } from '../../../core/journal.ts';
 
 /**
  * The nonces for the records of one command. The leader reserves them, so that all members write the same ciphertext.

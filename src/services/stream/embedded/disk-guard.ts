@@ -1,8 +1,8 @@
 /** Protects the members of an embedded stream cluster from running out of disk space. */
-import type { Clock } from '../../../base/core/clock.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { seeRecoveryGuide } from '../../../replication/log/log-errors.ts';
-import type { DiskUsage } from '../../../replication/log/node-internals.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { seeRecoveryGuide } from '../../../host/log/log-errors.ts';
+import type { DiskUsage } from '../../../host/log/node-internals.ts';
 import { parseCapacity } from '../../../replication/state/capacity.ts';
 import type { Peers } from '../../../replication/state/peers.ts';
 import { streamFull } from '../errors.ts';

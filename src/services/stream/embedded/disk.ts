@@ -2,14 +2,14 @@
  * Buffered, ordered access to the files in which an embedded member stores stream records. A frame is the on-disk form
  * of one record.
  */
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../../core/errors.ts';
 import {
   checksum,
   decodeManifest,
   encodeManifest,
   manifestName,
   type RecordFile,
-} from '../../../io/driver/record-files.ts';
+} from '../../../storage/record-files.ts';
 import type { SegmentFiles } from './files.ts';
 import { Frame, viewOf } from './frames.ts';
 

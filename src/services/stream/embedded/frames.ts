@@ -1,8 +1,8 @@
-import { decodeText, encodeText } from '../../../base/codec/utf8.ts';
-import { allocateBytes, isBytes, joinBytes } from '../../../base/core/bytes.ts';
-import { MalformedError } from '../../../base/core/errors.ts';
-import { wordAt } from '../../../base/hashing/mix.ts';
-import { BODY_SEED, checksum, hasValidChecksum } from '../../../io/driver/record-files.ts';
+import { allocateBytes, isBytes, joinBytes } from '../../../core/bytes.ts';
+import { decodeText, encodeText } from '../../../core/codec/utf8.ts';
+import { MalformedError } from '../../../core/errors.ts';
+import { wordAt } from '../../../hashing/mix.ts';
+import { BODY_SEED, checksum, hasValidChecksum } from '../../../storage/record-files.ts';
 import { recordBytes, type NewRecord, type StoredRecord } from '../engine.ts';
 
 /*

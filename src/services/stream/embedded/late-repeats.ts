@@ -5,7 +5,7 @@
  * remembered for longer, in a second table. Only the leader consults that table, before it proposes the command. All
  * members therefore store the same records, even if some run a release that lacks the table.
  */
-import { joinBytes } from '../../../base/core/bytes.ts';
+import { joinBytes } from '../../../core/bytes.ts';
 import { DEDUPE_WINDOW_MS } from '../engine.ts';
 import { encodeDigests, encodedRecord } from './frames.ts';
 import type { AppendChange, AppendOutcome } from './protocol.ts';

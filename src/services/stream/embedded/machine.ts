@@ -2,11 +2,11 @@
  * The replicated state machine of embedded streams. Records live in files outside the snapshot, so after a restart or a
  * snapshot install it first reconciles the files with the state, and fetches missing ranges from other members.
  */
-import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { RecordFile } from '../../../io/driver/record-files.ts';
-import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.ts';
-import { encodeCount, SnapshotReader } from '../../../replication/sessions/snapshot-reader.ts';
+import { ClosedError, QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { CommittedCommand, StateMachine } from '../../../host/log/state-machine.ts';
+import { encodeCount, SnapshotReader } from '../../../host/sessions/snapshot-reader.ts';
+import type { RecordFile } from '../../../storage/record-files.ts';
 import { findGaps, parseChunkRequest, type FileGap, type FileSources } from './catch-up.ts';
 import type { Cryptography } from './data-keys.ts';
 import { Disk } from './disk.ts';

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { Reporter, type Warner } from '../../../base/core/report.ts';
-import { sleepInBackground } from '../../../base/waiting/index.ts';
-import { isWorthRepeating } from '../../../replication/sessions/retrying-call.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { Reporter, type Warner } from '../../../core/report.ts';
+import { sleepInBackground } from '../../../core/waiting/index.ts';
+import { isWorthRepeating } from '../../../host/sessions/retrying-call.ts';
 import type { StreamsRequest } from './protocol.ts';
 import { maxPartitionBytes, type StoredStream, type StreamsState } from './state.ts';
 

@@ -2,10 +2,10 @@
  * One partition of an embedded stream on disk: a sequence of frames (stored records), split into segment files. An
  * offset counts records, and a position counts bytes across all segments. A sparse index maps between the two.
  */
-import { countWhile } from '../../../base/collections/search.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { derive32 } from '../../../base/hashing/mix.ts';
-import { findDamage, seedAt, type RecordFile } from '../../../io/driver/record-files.ts';
+import { countWhile } from '../../../core/collections/search.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { derive32 } from '../../../hashing/mix.ts';
+import { findDamage, seedAt, type RecordFile } from '../../../storage/record-files.ts';
 import { SUFFIX, type Disk } from './disk.ts';
 import { Frame, headBytes, type KeyLinks, type RecordOffsets } from './frames.ts';
 import { KeyIndex, NO_POSITION } from './tables.ts';

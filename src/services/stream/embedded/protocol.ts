@@ -2,11 +2,11 @@
  * The requests that clients send to the leader of embedded streams, and the commands that it writes to the Raft log. In
  * both, the field `$stream` names the operation.
  */
-import { messagePackCodec } from '../../../base/codec/messagepack.ts';
-import { joinBytes } from '../../../base/core/bytes.ts';
-import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { bool, bytes, count, nullable, optional, text, type Parse } from '../../../base/core/fields.ts';
-import { isCount } from '../../../base/core/parsing.ts';
+import { joinBytes } from '../../../core/bytes.ts';
+import { messagePackCodec } from '../../../core/codec/messagepack.ts';
+import { MalformedError, QuorateError } from '../../../core/errors.ts';
+import { bool, bytes, count, nullable, optional, text, type Parse } from '../../../core/fields.ts';
+import { isCount } from '../../../core/parsing.ts';
 import type { WithPayloadLimit } from '../../../replication/state/client.ts';
 import { MAX_PARTITIONS, type StreamDefinition } from '../engine.ts';
 import type { Refusal } from '../errors.ts';

@@ -2,8 +2,8 @@
  * Reads records from an embedded partition's files. A frame is the stored form of a record. An offset counts records,
  * and a position counts bytes.
  */
-import { evictOldest } from '../../../base/collections/evict.ts';
-import { joinBytes } from '../../../base/core/bytes.ts';
+import { joinBytes } from '../../../core/bytes.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
 import { MAX_PAGE_BYTES, MAX_RECORDS, type StreamInfo } from '../engine.ts';
 import { keyErased, trimmed } from '../errors.ts';
 import type { Cipher } from './data-keys.ts';

@@ -2,11 +2,11 @@
  * Detects and repairs damage in an embedded member's record files. A background scan verifies checksums, and each
  * repair round asks the other members for the damaged ranges.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { backOffMs, sleepInBackground, WakeablePause } from '../../../base/waiting/index.ts';
-import { findDamage, type FrameRange, type ReadFile, type RecordFile } from '../../../io/driver/record-files.ts';
-import type { MemberProblem } from '../../../replication/log/problems.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { backOffMs, sleepInBackground, WakeablePause } from '../../../core/waiting/index.ts';
+import type { MemberProblem } from '../../../host/log/problems.ts';
+import { findDamage, type FrameRange, type ReadFile, type RecordFile } from '../../../storage/record-files.ts';
 import { BACK_OFF } from '../../engine-client/link.ts';
 import { FetchRound, type FileGap, type FileSources } from './catch-up.ts';
 import type { Disk } from './disk.ts';

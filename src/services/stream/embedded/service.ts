@@ -1,10 +1,10 @@
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { inMicrotask } from '../../../base/core/microtask.ts';
-import { unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
-import { NotLeaderError } from '../../../replication/log/log-errors.ts';
-import type { ReplicatedLog } from '../../../replication/log/replicated-log.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { ClosedError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { inMicrotask } from '../../../core/microtask.ts';
+import type { Report } from '../../../core/report.ts';
+import { unlessAborted, WakeablePause } from '../../../core/waiting/index.ts';
+import { NotLeaderError } from '../../../host/log/log-errors.ts';
+import type { ReplicatedLog } from '../../../host/log/replicated-log.ts';
 import type { StreamInfo } from '../engine.ts';
 import type { FetchRound } from './catch-up.ts';
 import type { DiskGuard } from './disk-guard.ts';

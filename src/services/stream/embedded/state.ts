@@ -5,10 +5,10 @@
  * creates or updates a stream. Custom record ids, which the user supplies, are deduplicated over a longer window than
  * generated ids.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { decoder } from '../../../base/core/utf8.ts';
-import { bytesOf, hashKey32 } from '../../../base/hashing/key.ts';
-import type { RecordFile } from '../../../io/driver/record-files.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { decoder } from '../../../core/utf8.ts';
+import { bytesOf, hashKey32 } from '../../../hashing/key.ts';
+import type { RecordFile } from '../../../storage/record-files.ts';
 import * as Engine from '../engine.ts';
 import { keyErased, streamDeleted, streamFull, versionConflict } from '../errors.ts';
 import { CUSTOM_ID_WINDOW_MS, customIdWindowMs } from '../given-ids.ts';

@@ -2,7 +2,7 @@
  * Compact hash tables for embedded streams: recent record ids for deduplication, and the keys of versioned streams.
  * They live in typed arrays, which snapshots store as they are.
  */
-import { mix32 } from '../../../base/hashing/mix.ts';
+import { mix32 } from '../../../hashing/mix.ts';
 import { DEDUPE_WINDOW_MS } from '../engine.ts';
 import { SKIP_INTERVAL, type KeyLinks } from './frames.ts';
 

@@ -2,10 +2,10 @@
  * Run-time checks that catch common mistakes in the `initial` and `evolve` callbacks and the streams given to
  * aggregates and projections.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { isNativePromise } from '../../../base/core/realms.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
-import { checkSync, isGenerator, tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { checkSync, isGenerator, tryOrUndefined } from '../../../core/callback-results.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { isNativePromise } from '../../../core/realms.ts';
+import type { LogOptions } from '../../../core/report.ts';
 import type { Log } from '../log.ts';
 import type { Offsets } from '../position.ts';
 import type { Stream, StreamParts } from '../stream.ts';

@@ -1,8 +1,8 @@
 /** Loads the state of an event-sourced aggregate by replaying a key's events on top of its latest snapshot. */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import type { StandardSchema } from '../../../base/core/standard-schema.ts';
-import type { DriverQuery } from '../../../io/sql/query.ts';
-import { afterCommit } from '../../../io/sql/statements.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import type { StandardSchema } from '../../../core/standard-schema.ts';
+import type { DriverQuery } from '../../../engines/sql/query.ts';
+import { afterCommit } from '../../../engines/sql/statements.ts';
 import type { InTransaction, StreamInfo } from '../engine.ts';
 import type { Log } from '../log.ts';
 import { toPosition, type Position } from '../position.ts';

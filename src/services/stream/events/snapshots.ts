@@ -1,10 +1,10 @@
-import { crc32 } from '../../../base/core/crc32.ts';
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { encoder } from '../../../base/core/utf8.ts';
-import { withAnySignal, withTimeout } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import type { Report } from '../../../core/report.ts';
+import { encoder } from '../../../core/utf8.ts';
+import { withAnySignal, withTimeout } from '../../../core/waiting/index.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { CoordinationStore } from '../../coordination/store.ts';
 import type { Log } from '../log.ts';
 import { StateCopy } from './state-copy.ts';

@@ -1,4 +1,4 @@
-import { dateAt } from '../../../base/core/system.ts';
+import { dateAt } from '../../../core/system.ts';
 import { kindOf } from './state-text.ts';
 
 /** The approximate memory overhead of an object. */

@@ -1,7 +1,7 @@
-import { NotEncodableError } from '../../../base/codec/encode-error.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { dateAt } from '../../../base/core/system.ts';
-import { typeOf } from '../../../base/core/json-loss.ts';
+import { NotEncodableError } from '../../../core/codec/encode-error.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { typeOf } from '../../../core/json-loss.ts';
+import { dateAt } from '../../../core/system.ts';
 
 /** A value that JSON represents exactly, or a type tag followed by the value's contents. */
 type Packed = null | boolean | number | string | [string, ...Packed[]];

@@ -1,7 +1,7 @@
-import { describeValue, QuorateError } from '../../../base/core/errors.ts';
-import { isGenerator } from '../../../base/core/callback-results.ts';
-import { isNativePromise } from '../../../base/core/realms.ts';
-import { checkSchema, type SchemaResult, type StandardSchema } from '../../../base/core/standard-schema.ts';
+import { isGenerator } from '../../../core/callback-results.ts';
+import { describeValue, QuorateError } from '../../../core/errors.ts';
+import { isNativePromise } from '../../../core/realms.ts';
+import { checkSchema, type SchemaResult, type StandardSchema } from '../../../core/standard-schema.ts';
 
 /** An event that {@link upcasting} can read. */
 export interface VersionedEvent {

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
 
 /** How long batching stays restricted after a transaction conflict, in minutes. */
 const LIMIT_MINUTES = 10;

@@ -2,13 +2,13 @@
  * At-least-once consumption of one partition. Records with the same key run in order, and different keys run
  * concurrently, within a sliding window that starts at the oldest unfinished record.
  */
-import { countWhile } from '../../../base/collections/search.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { sleepInBackground, WakeablePause } from '../../../base/waiting/index.ts';
+import { countWhile } from '../../../core/collections/search.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { sleepInBackground, WakeablePause } from '../../../core/waiting/index.ts';
 import { MAX_PAGE_BYTES, MAX_RECORDS, type Assignment, type StoredRecord } from '../engine.ts';
-import type { FailureVerdict } from './record-processor.ts';
-import { lengthOf } from './read-limiter.ts';
 import type { PartitionRun } from './partition-run.ts';
+import { lengthOf } from './read-limiter.ts';
+import type { FailureVerdict } from './record-processor.ts';
 
 /**
  * In a projection with `concurrency: 1`, how many times a failed record is retried before records of other keys may

@@ -1,7 +1,7 @@
-import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { type Report } from '../../../base/core/report.ts';
+import { ClosedError, isQuorateError, TimeoutError } from '../../../core/errors.ts';
+import { asOneCall, type TrackWrite } from '../../../core/outcome.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { type Report } from '../../../core/report.ts';
 import {
   holdProcess,
   linkAbort,
@@ -9,11 +9,11 @@ import {
   retryForever,
   withAnySignal,
   Lifetime,
-} from '../../../base/waiting/index.ts';
-import { GRACE_MS, Runner } from '../../../base/waiting/runner.ts';
-import { addWork } from '../../../base/waiting/work.ts';
-import { outsideTrace } from '../../../io/requests/traced.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+} from '../../../core/waiting/index.ts';
+import { GRACE_MS, Runner } from '../../../core/waiting/runner.ts';
+import { addWork } from '../../../core/waiting/work.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
+import { outsideTrace } from '../../../host/requests/traced.ts';
 import { signalOf } from '../../coordination/waits.ts';
 import { BACK_OFF } from '../../engine-client/link.ts';
 import { countBetween } from '../count.ts';
@@ -26,11 +26,11 @@ import { BatchLimiter } from './batch-limiter.ts';
 import { handleByKey } from './by-key.ts';
 import { causeOfCopy, decodeDeadLetter } from './dead-letters.ts';
 import { findDeadRange, Group, trimDeadLetters, waitForOffsets } from './group.ts';
-import { RecordProcessor } from './record-processor.ts';
 import { handleInTransactions } from './in-transactions.ts';
 import { PartitionRun, type ConsumerSource } from './partition-run.ts';
 import { registerLocalConsumer } from './progress.ts';
 import { RestoreWatch } from './reconcile.ts';
+import { RecordProcessor } from './record-processor.ts';
 import { resolveConsumerRules, type ConsumeOptions, type FailedRecord } from './rules.ts';
 
 type ReplayRequest = Extract<GroupRequest, { type: 'replay-dead' }>;

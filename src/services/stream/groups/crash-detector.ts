@@ -1,6 +1,6 @@
 /** Detects a poison record: one that crashes the consumer process that handles it. */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { unlessAborted, waitAtMost } from '../../../core/waiting/index.ts';
 import type { RecordPage } from '../engine.ts';
 import type { StreamLink } from '../link.ts';
 import type { CommitMetadata } from './offset-committer.ts';

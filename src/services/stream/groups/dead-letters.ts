@@ -1,5 +1,5 @@
-import { reasonWithCauses } from '../../../base/core/reason.ts';
-import { storableReason } from '../../../io/sql/table.ts';
+import { reasonWithCauses } from '../../../core/reason.ts';
+import { storableReason } from '../../../engines/sql/table.ts';
 import { storableStack } from '../../engine-client/stack.ts';
 import { textOfData, withoutOriginals } from '../bytes.ts';
 import { recordBytes, type NewRecord, type StoredRecord } from '../engine.ts';

@@ -2,10 +2,10 @@
  * Detects records that keep failing (stuck records). One stuck record per partition is published in the commit metadata
  * (`Assignment.note`), so that any process can show it in the group's status.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { byteLength } from '../../../base/core/utf8.ts';
-import { sleepInBackground, withAnySignal } from '../../../base/waiting/index.ts';
-import { storableReason } from '../../../io/sql/table.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { byteLength } from '../../../core/utf8.ts';
+import { sleepInBackground, withAnySignal } from '../../../core/waiting/index.ts';
+import { storableReason } from '../../../engines/sql/table.ts';
 import { withoutLastFrame } from '../../engine-client/stack.ts';
 import type { Assignment, GroupRequest, StoredGroup, StoredRecord } from '../engine.ts';
 import { deadLetterCauseOf, type DeadLetterCause } from './dead-letters.ts';

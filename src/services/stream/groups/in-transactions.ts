@@ -2,19 +2,19 @@
  * Exactly-once consumption of one partition. The handler's writes and the new position commit in the same transaction
  * of the user's database. A run is one consumer's ownership of the partition.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { causesOf } from '../../../base/core/reason.ts';
-import { sleepInBackground } from '../../../base/waiting/index.ts';
-import { classifySqlError } from '../../../io/sql/errors.ts';
-import { handlerTransaction } from '../../../io/sql/handler-share.ts';
-import type { Query } from '../../../io/sql/query.ts';
-import { statementsOf } from '../../../io/sql/statements.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { causesOf } from '../../../core/reason.ts';
+import { sleepInBackground } from '../../../core/waiting/index.ts';
+import { classifySqlError } from '../../../engines/sql/errors.ts';
+import { handlerTransaction } from '../../../engines/sql/handler-share.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { statementsOf } from '../../../engines/sql/statements.ts';
 import type { RecordPage, StoredRecord } from '../engine.ts';
 import type { DeadLetterCause } from './dead-letters.ts';
-import type { FailureVerdict } from './record-processor.ts';
 import type { PartitionRun } from './partition-run.ts';
 import type { PositionClaim, PositionTable } from './position-table.ts';
 import { reconcile } from './reconcile.ts';
+import type { FailureVerdict } from './record-processor.ts';
 import type { DeadLetterReplayGuard } from './replay-guard.ts';
 import { isInRange } from './resume.ts';
 

@@ -2,7 +2,7 @@
  * Commits a consumer's offset for one partition to the stream engine. A consumer "with a database" keeps its
  * authoritative position in the user's database, and the engine's offset only mirrors it.
  */
-import { KeyedMutex } from '../../../base/waiting/index.ts';
+import { KeyedMutex } from '../../../core/waiting/index.ts';
 import type { Assignment } from '../engine.ts';
 import type { Fingerprint } from '../truncation-check.ts';
 import type { StuckRecord } from './group.ts';

@@ -1,10 +1,10 @@
-import { countWhile } from '../../../base/collections/search.ts';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { ClosedError, isQuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import { asInterruption, asRefusal, throwIfInterrupted } from '../../../base/core/interruption.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { linkAbort, sleepInBackground, WakeablePause, withAnySignal } from '../../../base/waiting/index.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { countWhile } from '../../../core/collections/search.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { ClosedError, isQuorateError, TimeoutError } from '../../../core/errors.ts';
+import { asInterruption, asRefusal, throwIfInterrupted } from '../../../core/interruption.ts';
+import type { Report } from '../../../core/report.ts';
+import { linkAbort, sleepInBackground, WakeablePause, withAnySignal } from '../../../core/waiting/index.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { Cursor } from '../cursor.ts';
 import type { Assignment, GroupMember, RecordPage, StoredRecord, StreamInfo } from '../engine.ts';
 import type { Log, OpenedStream } from '../log.ts';
@@ -13,8 +13,8 @@ import { CrashDetector } from './crash-detector.ts';
 import type { DeadLetterCause, OriginalRecord } from './dead-letters.ts';
 import { FailureTracker } from './failure-tracker.ts';
 import { findLetterIds } from './group.ts';
-import type { RecordProcessor } from './record-processor.ts';
 import { OffsetCommitter } from './offset-committer.ts';
+import type { RecordProcessor } from './record-processor.ts';
 
 /** The log that a consumer reads: its stream, or its dead-letter stream. */
 export interface ConsumerSource {

@@ -1,20 +1,20 @@
 /**
  * The table in the user's database where exactly-once consumers store their positions, one row per group and partition.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { LogOptions } from '../../../base/core/report.ts';
-import { SET_IDLE_TIMEOUT } from '../../../io/sql/table-access.ts';
-import { autocommitWrite } from '../../../io/sql/autocommit.ts';
-import { locateTable, prepareTables } from '../../../io/sql/format.ts';
-import { APP_SCHEMA, qualifyTables } from '../../../io/sql/locate.ts';
-import type { Database, SqlDialect } from '../../../io/sql/database.ts';
-import { scopeToCall } from '../../../io/sql/pool-share.ts';
-import { withOwnTurns } from '../../../io/sql/sqlite-turns.ts';
-import type { Query, Row } from '../../../io/sql/query.ts';
-import { createTableSql } from '../../../io/sql/schema.ts';
-import { statement } from '../../../io/sql/statement.ts';
-import { checkDatabase, checkTable, columnTypes } from '../../../io/sql/table.ts';
-import { textOf, textOrNull } from '../../../io/sql/template.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import type { LogOptions } from '../../../core/report.ts';
+import { autocommitWrite } from '../../../engines/sql/autocommit.ts';
+import type { Database, SqlDialect } from '../../../engines/sql/database.ts';
+import { locateTable, prepareTables } from '../../../engines/sql/format.ts';
+import { APP_SCHEMA, qualifyTables } from '../../../engines/sql/locate.ts';
+import { scopeToCall } from '../../../engines/sql/pool-share.ts';
+import type { Query, Row } from '../../../engines/sql/query.ts';
+import { createTableSql } from '../../../engines/sql/schema.ts';
+import { withOwnTurns } from '../../../engines/sql/sqlite-turns.ts';
+import { statement } from '../../../engines/sql/statement.ts';
+import { SET_IDLE_TIMEOUT } from '../../../engines/sql/table-access.ts';
+import { checkDatabase, checkTable, columnTypes } from '../../../engines/sql/table.ts';
+import { textOf, textOrNull } from '../../../engines/sql/template.ts';
 import type { Assignment, StreamInfo } from '../engine.ts';
 import type { Offsets } from '../position.ts';
 import { SharedRequests } from '../shared-requests.ts';

@@ -5,7 +5,7 @@
  * copy. After a restore of that database the copy can be ahead, so it is checked against the database where possible.
  * `copies[partition]` is `true` for such a copy, and `undefined` if the offset is not from a commit.
  */
-import type { Cancel } from '../../../base/core/clock.ts';
+import type { Cancel } from '../../../core/clock.ts';
 import type { StoredGroup, StreamInfo } from '../engine.ts';
 import type { StreamLink } from '../link.ts';
 import type { Log } from '../log.ts';

@@ -1,4 +1,4 @@
-import { Slots } from '../../../base/waiting/index.ts';
+import { Slots } from '../../../core/waiting/index.ts';
 import { MAX_PAGE_BYTES, type StoredRecord } from '../engine.ts';
 
 /** A consumer's limits on concurrent page reads, and on the approximate memory of its unfinished pages. */

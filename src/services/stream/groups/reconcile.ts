@@ -3,16 +3,16 @@
  * engine, flagged `isCopy`. This file brings the two back into agreement after either was restored from a backup
  * (decision 35). A run is one consumer's ownership of a partition.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { sleepInBackground, waitAtMost } from '../../../core/waiting/index.ts';
 import type { StreamInfo } from '../engine.ts';
 import type { Log } from '../log.ts';
 import type { Offsets } from '../position.ts';
 import { readDeadRange, pollUntilFound } from './group.ts';
-import type { RecordProcessor } from './record-processor.ts';
 import type { PartitionRun } from './partition-run.ts';
 import { rowName, type PositionClaim, type PositionTable, type StoredOffset } from './position-table.ts';
 import { hasRolledBack, pendingSeeks } from './progress.ts';
+import type { RecordProcessor } from './record-processor.ts';
 import { DeadLetterReplayGuard } from './replay-guard.ts';
 import { newSeekOf, type ResumePoint } from './resume.ts';
 

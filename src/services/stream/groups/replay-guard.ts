@@ -2,11 +2,11 @@
  * Keeps an exactly-once consumer from applying a record twice when it is both reread from the stream and replayed as a
  * dead letter.
  */
-import { autocommitWrite } from '../../../io/sql/autocommit.ts';
-import { scopeToCall } from '../../../io/sql/pool-share.ts';
-import type { Query, Row } from '../../../io/sql/query.ts';
-import { statement } from '../../../io/sql/statement.ts';
-import { textOf } from '../../../io/sql/template.ts';
+import { autocommitWrite } from '../../../engines/sql/autocommit.ts';
+import { scopeToCall } from '../../../engines/sql/pool-share.ts';
+import type { Query, Row } from '../../../engines/sql/query.ts';
+import { statement } from '../../../engines/sql/statement.ts';
+import { textOf } from '../../../engines/sql/template.ts';
 import type { StreamInfo } from '../engine.ts';
 import type { Log } from '../log.ts';
 import type { Offsets } from '../position.ts';

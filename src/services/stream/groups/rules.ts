@@ -1,15 +1,15 @@
 /** The options of consumers, and their validation into `ConsumerRules`. */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { LogOptions, Warner } from '../../../base/core/report.ts';
-import type { BackOff } from '../../../base/waiting/index.ts';
-import { checkMaxStuck } from '../../../base/waiting/runner.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import type { LogOptions, Warner } from '../../../core/report.ts';
+import type { BackOff } from '../../../core/waiting/index.ts';
+import { checkMaxStuck } from '../../../core/waiting/runner.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { checkTtl } from '../../coordination/session.ts';
 import { checkLabel } from '../../engine-client/strings.ts';
-import { checkFrom, type From } from '../log.ts';
 import type { AppSchema } from '../link.ts';
+import { checkFrom, type From } from '../log.ts';
 import { PositionTable } from './position-table.ts';
 
 /** The context that a handler gets with each record. */

@@ -2,19 +2,19 @@
  * Implements consumer groups on a coordination store. Partitions are assigned to members as shards. Each group has one
  * control record for pauses and seeks, and one position record per partition.
  */
-import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
-import { asInterruption } from '../../../base/core/interruption.ts';
-import { asOneCall } from '../../../base/core/outcome.ts';
-import { linkAbort, onAbort, retryForever, withTimeout } from '../../../base/waiting/index.ts';
-import { nullOnError } from '../../../io/client/errors.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { notHeldError } from '../../coordination/errors.ts';
+import { ClosedError, QuorateError } from '../../../core/errors.ts';
+import { asInterruption } from '../../../core/interruption.ts';
+import { asOneCall } from '../../../core/outcome.ts';
+import { linkAbort, onAbort, retryForever, withTimeout } from '../../../core/waiting/index.ts';
+import { nullOnError } from '../../../engines/client/errors.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { Entry } from '../../coordination/entry.ts';
+import { notHeldError } from '../../coordination/errors.ts';
 import type { CoordinationStore } from '../../coordination/store.ts';
 import { backgroundRetryOptions, retryCall } from '../../coordination/waits.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
-import type { OwnedShard } from '../../shards/ownership.ts';
 import { prefixOf, ShardView } from '../../shards/layout.ts';
+import type { OwnedShard } from '../../shards/ownership.ts';
 import { joinShards, randomLabel } from '../../shards/shards.ts';
 import {
   MAX_STREAMS,

@@ -1,8 +1,8 @@
-import type { QuorateError } from '../../../base/core/errors.ts';
-import { withUnknownOutcome } from '../../../base/core/outcome.ts';
+import type { QuorateError } from '../../../core/errors.ts';
+import { withUnknownOutcome } from '../../../core/outcome.ts';
 import { MAX_APPEND_BYTES, recordBytes, type Append, type Appended, type NewRecord } from '../engine.ts';
-import type { OutgoingMessage } from './messages.ts';
 import { findKafkaError, RECORD_REFUSED } from './errors.ts';
+import type { OutgoingMessage } from './messages.ts';
 
 /** One attempt to write appends to a topic. */
 export interface Delivery {

@@ -2,9 +2,9 @@
  * Private connections to single brokers. The pool of a kafkajs `Cluster` does not suit a group member: it shares one
  * socket between a blocking join and all other requests, and keeps that socket when the broker stops answering.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { unlessAborted, withTimeout } from '../../../base/waiting/index.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { unlessAborted, withTimeout } from '../../../core/waiting/index.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import type { FetchedOffsets, OffsetCommit } from './commits.ts';
 
 export interface Address {

@@ -2,13 +2,13 @@
  * Connections to all brokers of a cluster, in place of the pool of kafkajs. That pool believes whichever broker it
  * happens to ask, waits for a frozen one, and keeps a socket that has stopped answering.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { after, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { after, waitAtMost, Lifetime } from '../../../core/waiting/index.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import { BrokerLink, type Address, type BrokerFactory } from './broker-link.ts';
-import type { Broker, Metadata, ProducingBroker } from './messages.ts';
 import { findKafkaError, NO_TOPIC } from './errors.ts';
+import type { Broker, Metadata, ProducingBroker } from './messages.ts';
 
 /** How long one broker has to answer a metadata request before the others are asked too. */
 const HEDGE_MS = 250;

@@ -1,5 +1,5 @@
 /** Reaches the undocumented parts of a kafkajs 2.2.4 client, which open connections with its TLS settings and credentials. */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
 import type { BrokerFactory, RequestQueue } from './broker-link.ts';
 import type { KafkaAdmin, KafkaClient } from './client.ts';
 

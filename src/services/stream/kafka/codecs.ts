@@ -1,9 +1,9 @@
 /** The compression codecs that kafkajs lacks. It includes only gzip. */
 import { promisify } from 'node:util';
 import { zstdCompress, zstdDecompress } from 'node:zlib';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { exportsOf, missingPackageError } from '../../../base/core/optional-package.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { exportsOf, missingPackageError } from '../../../core/optional-package.ts';
+import { reasonOf } from '../../../core/reason.ts';
 
 /** The codecs in the order of their numbers in Kafka's protocol. */
 export const CODEC_NAMES = ['none', 'gzip', 'snappy', 'lz4', 'zstd'];

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { soon, WakeablePause } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { soon, WakeablePause } from '../../../core/waiting/index.ts';
 import type { OffsetCommit } from './commits.ts';
 
 /** The time between two requests that only store progress, in milliseconds. */

@@ -2,7 +2,7 @@
  * Reads and encodes a consumer group's Kafka offset commits. Quorate's own per-partition state is stored as JSON in
  * each commit's metadata.
  */
-import { unavailableError } from '../../../io/client/errors.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import type { Assignment, StreamInfo } from '../engine.ts';
 import type { KafkaAdmin } from './client.ts';
 import type { Topics } from './topics.ts';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { unlessAborted, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { unlessAborted, waitAtMost, Lifetime } from '../../../core/waiting/index.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import type { KafkaConnection } from './client.ts';
 import { fromKafka } from './errors.ts';

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { linkAbort, sleepInBackground, unlessAborted, Lifetime } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { linkAbort, sleepInBackground, unlessAborted, Lifetime } from '../../../core/waiting/index.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import { BrokerLink, type Address, type BrokerFactory, type GroupBroker } from './broker-link.ts';
 import { findKafkaError } from './errors.ts';

@@ -1,7 +1,7 @@
-import type { ErrorCode } from '../../../base/core/error-table.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { causesOf, reasonOf } from '../../../base/core/reason.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import type { ErrorCode } from '../../../core/error-table.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { causesOf, reasonOf } from '../../../core/reason.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import type { StreamInfo } from '../engine.ts';
 
 /** A kafkajs error. For a call on several topics, groups or partitions, it contains a nested error for each. */

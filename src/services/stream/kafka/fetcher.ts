@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { exponentialMs, unlessAborted, WakeablePause } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { exponentialMs, unlessAborted, WakeablePause } from '../../../core/waiting/index.ts';
 import { MAX_PAGE_BYTES } from '../engine.ts';
-import type { Broker, FetchedPartition } from './messages.ts';
 import { findKafkaError, fromKafka } from './errors.ts';
+import type { Broker, FetchedPartition } from './messages.ts';
 
 /**
  * The initial long-poll timeout of a fetch. It is short, because a new read must wait until the pending fetch returns.

@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
 import { checkLabel } from '../../engine-client/strings.ts';
 import type { StreamInfo } from '../engine.ts';
 

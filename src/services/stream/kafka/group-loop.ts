@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { ClosedError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { retryTemporary, waitAtMost, WakeablePause, type RetryOptions } from '../../../base/waiting/index.ts';
-import { throttleReports } from '../../../io/client/errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { ClosedError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
+import { retryTemporary, waitAtMost, WakeablePause, type RetryOptions } from '../../../core/waiting/index.ts';
+import { throttleReports } from '../../../engines/client/errors.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import type { GroupMember, StreamInfo } from '../engine.ts';
 import { streamDeleted } from '../errors.ts';

@@ -1,15 +1,15 @@
-import { QuorateError } from '../../../base/core/errors.ts';
-import { systemRandomId } from '../../../base/core/system.ts';
-import { sleep, sleepInBackground, withAnySignal, type RetryOptions, Lifetime } from '../../../base/waiting/index.ts';
-import { unavailableError, nullOnError } from '../../../io/client/errors.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { systemRandomId } from '../../../core/system.ts';
+import { sleep, sleepInBackground, withAnySignal, type RetryOptions, Lifetime } from '../../../core/waiting/index.ts';
+import { unavailableError, nullOnError } from '../../../engines/client/errors.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { MAX_STREAMS } from '../engine.ts';
-import { groupInUse } from '../errors.ts';
 import type { GroupEngine, GroupMember, GroupRequest, StoredGroup, StreamInfo } from '../engine.ts';
+import { groupInUse } from '../errors.ts';
 import type { KafkaAdmin } from './client.ts';
+import { readCommits } from './commits.ts';
 import { findKafkaError, ignoreKafkaError } from './errors.ts';
 import type { GroupIds } from './group-ids.ts';
-import { readCommits } from './commits.ts';
 import { KafkaMembership } from './membership.ts';
 import type { Topics } from './topics.ts';
 

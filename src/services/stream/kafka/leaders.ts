@@ -1,13 +1,13 @@
-import { evictOldest } from '../../../base/collections/evict.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { KeyedMutex, unlessAborted } from '../../../base/waiting/index.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
+import { KeyedMutex, unlessAborted } from '../../../core/waiting/index.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import { MAX_PARTITIONS, MAX_STREAMS } from '../engine.ts';
 import type { Brokers } from './brokers.ts';
-import type { Broker, FetchedPartition, Metadata } from './messages.ts';
 import { addCodecs } from './codecs.ts';
 import { fromKafka, ignoreKafkaError } from './errors.ts';
 import { Fetcher } from './fetcher.ts';
+import type { Broker, FetchedPartition, Metadata } from './messages.ts';
 
 /** The special timestamp that requests a partition's start offset from Kafka. */
 export const EARLIEST = -2;

@@ -1,4 +1,4 @@
-import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
+import { ClosedError, QuorateError } from '../../../core/errors.ts';
 import {
   linkAbort,
   sleepInBackground,
@@ -6,17 +6,17 @@ import {
   waitAtMost,
   WakeablePause,
   Lifetime,
-} from '../../../base/waiting/index.ts';
-import type { RetryOptions } from '../../../base/waiting/index.ts';
+} from '../../../core/waiting/index.ts';
+import type { RetryOptions } from '../../../core/waiting/index.ts';
 import { ShardFailures } from '../../shards/failures.ts';
 import type { GroupMember, StreamInfo } from '../engine.ts';
 import { isLossOfRecords } from '../errors.ts';
 import { withoutCrashes } from '../groups/crash-detector.ts';
 import { parseCommits, toMetadata, type KafkaCommit } from './commits.ts';
-import { PartitionReader } from './reader.ts';
 import { ignoreKafkaError, layoutChanged } from './errors.ts';
 import { GroupLoop } from './group-loop.ts';
 import { OwnedPartition, type PartitionOwner } from './owned-partition.ts';
+import { PartitionReader } from './reader.ts';
 import type { Topics } from './topics.ts';
 
 /** The group that a {@link KafkaMembership} joins, and its dependencies. */

@@ -1,16 +1,16 @@
 /**
  * Runs a consumer's work on one partition that Kafka has assigned to it, and commits its offsets under a fencing token.
  */
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
-import { asInterruption } from '../../../base/core/interruption.ts';
-import { KeyedMutex, linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../base/waiting/index.ts';
-import type { RetryOptions } from '../../../base/waiting/index.ts';
-import { unavailableError, throttleReports } from '../../../io/client/errors.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { ClosedError, QuorateError } from '../../../core/errors.ts';
+import { asInterruption } from '../../../core/interruption.ts';
+import { KeyedMutex, linkAbort, retryForever, retryTemporary, WakeablePause } from '../../../core/waiting/index.ts';
+import type { RetryOptions } from '../../../core/waiting/index.ts';
+import { unavailableError, throttleReports } from '../../../engines/client/errors.ts';
 import type { Assignment, GroupMember } from '../engine.ts';
-import type { PartitionReader } from './reader.ts';
-import { findKafkaError } from './errors.ts';
 import type { KafkaCommit } from './commits.ts';
+import { findKafkaError } from './errors.ts';
+import type { PartitionReader } from './reader.ts';
 
 /** The part of a group member that a {@link OwnedPartition} uses. */
 export interface PartitionOwner {

@@ -2,19 +2,19 @@
  * An idempotent producer. A broker stores a batch once if each resend has the same producer id and sequence numbers, and
  * comes before the partition's next batch. The producer of kafkajs cannot keep them after a failed `send`.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { exponentialMs, KeyedMutex, retryTemporary, soon, type RetryOptions } from '../../../base/waiting/index.ts';
-import { unavailableError, UnconfirmedError } from '../../../io/client/errors.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { withUnknownOutcome } from '../../../core/outcome.ts';
+import { exponentialMs, KeyedMutex, retryTemporary, soon, type RetryOptions } from '../../../core/waiting/index.ts';
+import { unavailableError, UnconfirmedError } from '../../../engines/client/errors.ts';
 import { ATTEMPT_MS } from '../../engine-client/link.ts';
 import { MAX_PARTITIONS, MAX_STREAMS, type Append } from '../engine.ts';
 import { nextRequest, type Answers, type Delivery } from './answers.ts';
 import type { Brokers } from './brokers.ts';
-import type { OutgoingMessage } from './messages.ts';
 import { findKafkaError, fromKafka, RECORD_REFUSED } from './errors.ts';
 import { LATEST, type Leaders } from './leaders.ts';
+import type { OutgoingMessage } from './messages.ts';
 
 /**
  * How long a leader may wait for its replicas before it answers with a timeout. It is short at first, because the

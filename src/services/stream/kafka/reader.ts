@@ -1,9 +1,9 @@
-import { holdProcessUntil } from '../../../base/waiting/index.ts';
+import { holdProcessUntil } from '../../../core/waiting/index.ts';
 import { MAX_PAGE_BYTES, MAX_RECORDS, recordBytes, type RecordPage, type StreamInfo } from '../engine.ts';
 import { trimmed } from '../errors.ts';
 import { beyondEndError } from '../log.ts';
-import { committedMessagesOf, nextOffsetOf } from './messages.ts';
 import { findKafkaError } from './errors.ts';
+import { committedMessagesOf, nextOffsetOf } from './messages.ts';
 import { isTombstone, toStored } from './record.ts';
 import type { Topics } from './topics.ts';
 

@@ -2,7 +2,7 @@
  * Converts between stream records and Kafka messages. A record holds only strings, so binary keys and headers travel in
  * its `ORIGINALS_HEADER`; see `bytes.ts`.
  */
-import { bytesOf } from '../../../base/hashing/key.ts';
+import { bytesOf } from '../../../hashing/key.ts';
 import * as Bytes from '../bytes.ts';
 import type { NewRecord, StoredRecord, StreamInfo } from '../engine.ts';
 import type { KafkaMessage, OutgoingMessage } from './messages.ts';

@@ -1,5 +1,5 @@
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
-import type { RetryOptions } from '../../../base/waiting/index.ts';
+import { InvalidOptionError, isQuorateError } from '../../../core/errors.ts';
+import type { RetryOptions } from '../../../core/waiting/index.ts';
 import type { Append, Appended, StreamInfo } from '../engine.ts';
 import { Answers, type Delivery } from './answers.ts';
 import { addCodecs, CODEC_NAMES } from './codecs.ts';

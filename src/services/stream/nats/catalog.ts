@@ -3,8 +3,8 @@
  * records the stream's id, layout and lifecycle state.
  */
 import type { StreamConfig } from '@nats-io/jetstream';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { Warner } from '../../../base/core/report.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import type { Warner } from '../../../core/report.ts';
 import type { Entry } from '../../coordination/entry.ts';
 import { risksOf } from '../../coordination/nats/bucket.ts';
 import { isJetStreamError } from '../../coordination/nats/errors.ts';

@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { Reporter } from '../../../base/core/report.ts';
-import { checkServerOptions } from '../../../io/client/settings.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { Reporter } from '../../../core/report.ts';
+import { checkServerOptions } from '../../../engines/client/settings.ts';
 import { ACCESS_KEYS, connectNats, openLink, type NatsOptions } from '../../coordination/nats/connect.ts';
 import { SERVER_KEYS } from '../../coordination/server.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';

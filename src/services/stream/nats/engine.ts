@@ -1,8 +1,8 @@
-import { evictOldest } from '../../../base/collections/evict.ts';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { withUnknownOutcome } from '../../../core/outcome.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { isJetStreamError } from '../../coordination/nats/errors.ts';
 import type { Append, Appended, Bounds, GroupEngine, StreamDefinition, StreamEngine, StreamInfo } from '../engine.ts';
 import { streamFull } from '../errors.ts';

@@ -3,8 +3,8 @@
  * versioned stream each key has its own subject, and a message holds one or more records and points to the key's
  * previous message.
  */
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import { encoder } from '../../../base/core/utf8.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import { encoder } from '../../../core/utf8.ts';
 import { decoder } from '../../coordination/entry.ts';
 import { decodeKey } from '../../coordination/nats/keys.ts';
 import { escapeValues, toData, unescapeValue, withOriginals, type EscapedHeader } from '../bytes.ts';

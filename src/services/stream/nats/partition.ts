@@ -1,6 +1,6 @@
 import type { StreamConfig, StreamInfo as JetStreamInfo } from '@nats-io/jetstream';
-import { QuorateError, type Outcome } from '../../../base/core/errors.ts';
-import { unavailableError } from '../../../io/client/errors.ts';
+import { QuorateError, type Outcome } from '../../../core/errors.ts';
+import { unavailableError } from '../../../engines/client/errors.ts';
 import type { JetStream } from '../../coordination/nats/connection.ts';
 import { hadNoResponders, idInFlightError, isJetStreamError } from '../../coordination/nats/errors.ts';
 import { retryWhileInFlight } from '../../coordination/nats/in-flight.ts';

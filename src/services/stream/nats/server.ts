@@ -1,9 +1,9 @@
 import type { MsgHdrs } from '@nats-io/transport-node';
-import type { Clock } from '../../../base/core/clock.ts';
-import { QuorateError, type Outcome } from '../../../base/core/errors.ts';
-import { unlessAborted, withTimeout } from '../../../base/waiting/index.ts';
-import { EngineCalls } from '../../../io/client/engine-calls.ts';
-import type { ServerSettings } from '../../../io/client/settings.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { QuorateError, type Outcome } from '../../../core/errors.ts';
+import { unlessAborted, withTimeout } from '../../../core/waiting/index.ts';
+import { EngineCalls } from '../../../engines/client/engine-calls.ts';
+import type { ServerSettings } from '../../../engines/client/settings.ts';
 import type { OpenLink } from '../../coordination/nats/connect.ts';
 import type { JetStream } from '../../coordination/nats/connection.ts';
 import { MAX_PAGE_BYTES } from '../engine.ts';

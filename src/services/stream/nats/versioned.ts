@@ -2,7 +2,7 @@
  * Appends to a versioned stream on NATS. Each message is published as a compare-and-swap on its key's last message, and
  * is retried with the key's new state after a conflict.
  */
-import type { QuorateError } from '../../../base/core/errors.ts';
+import type { QuorateError } from '../../../core/errors.ts';
 import { recordBytes, type Append, type Appended, type NewRecord } from '../engine.ts';
 import { keyErased, streamFull, versionConflict } from '../errors.ts';
 import { hasSlotId, VERSIONED_STRIDE, versionedDraft, versionedRecords, type MessageDraft } from './format.ts';

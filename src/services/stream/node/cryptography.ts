@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { isInstance } from '../../../base/core/copies.ts';
-import { EncryptedJournal } from '../../../io/storage/encrypted/encrypted-journal.ts';
-import { KEY_BYTES, Keyring } from '../../../io/storage/encrypted/keyring.ts';
-import { RecordCipher } from '../../../io/storage/encrypted/record-cipher.ts';
+import { isInstance } from '../../../core/copies.ts';
+import { EncryptedJournal } from '../../../storage/encrypted/encrypted-journal.ts';
+import { KEY_BYTES, Keyring } from '../../../storage/encrypted/keyring.ts';
+import { RecordCipher } from '../../../storage/encrypted/record-cipher.ts';
 import type { Cryptography } from '../embedded/data-keys.ts';
 
 /** Encrypts the records of streams with the journal's cipher. */

@@ -1,7 +1,7 @@
 import { constants, open, stat, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
-import { withDescriptor } from '../../../io/storage/file/descriptors.ts';
-import { nodeFileLayer, readFully } from '../../../io/storage/file/node-file-layer.ts';
+import { withDescriptor } from '../../../storage/file/descriptors.ts';
+import { nodeFileLayer, readFully } from '../../../storage/file/node-file-layer.ts';
 import { SUFFIX } from '../embedded/disk.ts';
 import type { SegmentFiles } from '../embedded/files.ts';
 

@@ -1,6 +1,5 @@
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { closeOnSignals } from '../../../base/waiting/close-on-signals.ts';
-import { checkDirectory } from '../../../io/storage/file/options.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { closeOnSignals } from '../../../core/waiting/close-on-signals.ts';
 import { pickClusterCalls, type ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { BackupCall } from '../../../replication/state/node/backup.ts';
 import { connect, CONNECT_KEYS, type ConnectOptions } from '../../../replication/state/node/connect.ts';
@@ -11,6 +10,7 @@ import {
   type MemberOptions,
 } from '../../../replication/state/node/member.ts';
 import type { InStatefulSet } from '../../../replication/state/node/stateful-set.ts';
+import { checkDirectory } from '../../../storage/file/options.ts';
 import type { WithoutState } from '../../coordination/embedded/replica.ts';
 import { storeState } from '../../coordination/embedded/state.ts';
 import { LINK_KEYS } from '../../engine-client/link.ts';

@@ -1,9 +1,9 @@
-import type { Cancel } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { RedisClient } from '../../../io/redis/connection.ts';
-import { rawMessageOf } from '../../../io/redis/errors.ts';
-import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../io/redis/script-client.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { RedisClient } from '../../../engines/redis/connection.ts';
+import { rawMessageOf } from '../../../engines/redis/errors.ts';
+import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../engines/redis/script-client.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { CoordinationStore } from '../../coordination/store.ts';
 import * as Engine from '../engine.ts';
 import { keyErased, streamDeleted, streamFull, trimmed, versionConflict } from '../errors.ts';

@@ -1,6 +1,6 @@
-import { hasCode, isLockTimeout } from '../../../io/sql/errors.ts';
-import { NOTHING } from '../../../io/sql/session.ts';
-import { sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import { hasCode, isLockTimeout } from '../../../engines/sql/errors.ts';
+import { NOTHING } from '../../../engines/sql/session.ts';
+import { sql, textOf, type Sql } from '../../../engines/sql/template.ts';
 import type { Append, Appended, StreamInfo } from '../engine.ts';
 import { AppendPlanner, pathsOf } from './append.ts';
 import { CONTENT_COLUMNS, partOf, type NewRecordRow, type StreamSession } from './tables.ts';

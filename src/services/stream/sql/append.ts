@@ -3,9 +3,9 @@
  * transaction may stay open for long, so it writes to the table `pending`, and its records get offsets after the
  * commit. `part` is a partition's id in the tables.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { sql, textOf } from '../../../io/sql/template.ts';
-import { channelOf } from '../../../io/sql/wake-notifier.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { sql, textOf } from '../../../engines/sql/template.ts';
+import { channelOf } from '../../../engines/sql/wake-notifier.ts';
 import * as Engine from '../engine.ts';
 import { keyErased, streamFull, versionConflict } from '../errors.ts';
 import { find, requireStream } from './catalog.ts';

@@ -3,11 +3,11 @@
  * separate read would deadlock. Borrowing is safe as long as the transaction has not used the stream tables, because it
  * then sees exactly their committed state.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import type { TableAccess } from '../../../io/sql/table-access.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import type { DriverQuery } from '../../../io/sql/query.ts';
-import { textOf } from '../../../io/sql/template.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import type { DriverQuery } from '../../../engines/sql/query.ts';
+import type { TableAccess } from '../../../engines/sql/table-access.ts';
+import { textOf } from '../../../engines/sql/template.ts';
 import type { StoredRecord } from '../engine.ts';
 import type { StreamSession } from './tables.ts';
 

@@ -2,9 +2,9 @@
  * Creates, finds and deletes streams in the SQL table `streams`. Deleting renames the row first, and then purges its
  * records in batches.
  */
-import type { Row } from '../../../io/sql/query.ts';
-import { NOTHING } from '../../../io/sql/session.ts';
-import { numberOrNull, raw, sql, textOf } from '../../../io/sql/template.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { NOTHING } from '../../../engines/sql/session.ts';
+import { numberOrNull, raw, sql, textOf } from '../../../engines/sql/template.ts';
 import type { StreamDefinition, StreamInfo } from '../engine.ts';
 import { streamDeleted } from '../errors.ts';
 import { DEAD_SUFFIX, isDeadLetterStream, MAX_LISTED, streamQuotaOf, tooManyStreams } from '../stream-count.ts';

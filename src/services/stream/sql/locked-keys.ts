@@ -1,5 +1,5 @@
-import { Batch, sleep, unlessAborted } from '../../../base/waiting/index.ts';
-import type { TableAccess } from '../../../io/sql/table-access.ts';
+import { Batch, sleep, unlessAborted } from '../../../core/waiting/index.ts';
+import type { TableAccess } from '../../../engines/sql/table-access.ts';
 import type { Append, StreamInfo } from '../engine.ts';
 import { pathsOf } from './append.ts';
 import type { StreamSession } from './tables.ts';

@@ -2,7 +2,7 @@
  * Assigns offsets to records in SQL. Records appended in a user's transaction wait without offsets in the table
  * `pending`, and move to `records` after they are committed.
  */
-import { toBatches, joinSql, sql, textOf, textOrNull } from '../../../io/sql/template.ts';
+import { toBatches, joinSql, sql, textOf, textOrNull } from '../../../engines/sql/template.ts';
 import { MAX_RECORDS, type StreamInfo } from '../engine.ts';
 import { streamDeleted } from '../errors.ts';
 import { CONTENT_COLUMNS, type NewRecordRow, type StreamSession } from './tables.ts';

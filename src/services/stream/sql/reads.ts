@@ -2,11 +2,11 @@
  * The read queries of the SQL stream engine. The column `part` identifies a partition, `place` is a record's offset,
  * and `line` is the path of its key. `PendingRecordsError` is thrown when committed records still need offsets.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { markPrepared } from '../../../io/sql/prepared.ts';
-import type { Row } from '../../../io/sql/query.ts';
-import { NOTHING } from '../../../io/sql/session.ts';
-import { raw, sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { markPrepared } from '../../../engines/sql/prepared.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { NOTHING } from '../../../engines/sql/session.ts';
+import { raw, sql, textOf, type Sql } from '../../../engines/sql/template.ts';
 import * as Engine from '../engine.ts';
 import { keyErased, streamDeleted, trimmed } from '../errors.ts';
 import { PendingRecordsError } from './partitions.ts';

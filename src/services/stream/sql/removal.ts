@@ -2,8 +2,8 @@
  * Trims, sweeps and erases records. The column `part` identifies a partition, `place` is a record's offset, and `line`
  * is the path of its key. `PendingRecordsError` is thrown when committed records must get their offsets first.
  */
-import type { Row } from '../../../io/sql/query.ts';
-import { raw, sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { raw, sql, textOf, type Sql } from '../../../engines/sql/template.ts';
 import { DEDUPE_WINDOW_MS, type StreamInfo } from '../engine.ts';
 import { LockedPartitions } from './partitions.ts';
 import { hasPending } from './reads.ts';

@@ -1,8 +1,8 @@
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { borrowConnections, type Connections } from '../../../io/sql/table-access.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { checkDatabase, checkTable } from '../../../io/sql/table.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { borrowConnections, type Connections } from '../../../engines/sql/table-access.ts';
+import { checkDatabase, checkTable } from '../../../engines/sql/table.ts';
 import { createStore, STORE_KEYS } from '../../coordination/create-store.ts';
 import { SqlStoreEngine } from '../../coordination/sql/engine.ts';
 import type { CoordinationStore } from '../../coordination/store.ts';

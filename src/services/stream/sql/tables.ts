@@ -1,9 +1,9 @@
-import type { SqlDialect } from '../../../io/sql/database.ts';
-import type { Row } from '../../../io/sql/query.ts';
-import { createTableSql, exactTextTypes, type TableShape } from '../../../io/sql/schema.ts';
-import type { Columns, SqlSession } from '../../../io/sql/session.ts';
-import { columnTypes } from '../../../io/sql/table.ts';
-import { numberOrNull, raw, textOf, textOrNull } from '../../../io/sql/template.ts';
+import type { SqlDialect } from '../../../engines/sql/database.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { createTableSql, exactTextTypes, type TableShape } from '../../../engines/sql/schema.ts';
+import type { Columns, SqlSession } from '../../../engines/sql/session.ts';
+import { columnTypes } from '../../../engines/sql/table.ts';
+import { numberOrNull, raw, textOf, textOrNull } from '../../../engines/sql/template.ts';
 import { recordBytes, type NewRecord, type StoredRecord, type StreamInfo } from '../engine.ts';
 import { customIdDigest } from '../given-ids.ts';
 

@@ -14,8 +14,8 @@
  * | `PART/tevicted`       | the time of the newest record whose id was forgotten  |
  * | `PART/tremembered`    | the start after the last trim that remembered its ids |
  */
-import type { Row } from '../../../io/sql/query.ts';
-import { sql, textOf, type Sql } from '../../../io/sql/template.ts';
+import type { Row } from '../../../engines/sql/query.ts';
+import { sql, textOf, type Sql } from '../../../engines/sql/template.ts';
 import type { StreamInfo } from '../engine.ts';
 import { CUSTOM_ID_WINDOW_MS, customIdWindowMs } from '../given-ids.ts';
 import { partsOf, TRIM_FIELDS, trimPath, type StreamSession } from './tables.ts';

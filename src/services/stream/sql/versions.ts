@@ -2,9 +2,9 @@
  * Reads and locks rows of the `versions` table, which holds the current version of each key and record id of a
  * versioned stream. A row's `path` names the key or id.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { hasCode, isLockTimeout } from '../../../io/sql/errors.ts';
-import { sql, textOf } from '../../../io/sql/template.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { hasCode, isLockTimeout } from '../../../engines/sql/errors.ts';
+import { sql, textOf } from '../../../engines/sql/template.ts';
 import type { StreamSession } from './tables.ts';
 
 /**

@@ -2,16 +2,16 @@
  * AT (automatic transaction) branches. A branch commits its SQL at once, while triggers record each changed row and
  * lock it. Confirming the branch discards those records; cancelling it restores the rows from them.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { type LogOptions, Reporter } from '../../../base/core/report.ts';
-import type { Database, SqlDialect } from '../../../io/sql/database.ts';
-import { fullReasonOf, isLockedByBranch } from '../../../io/sql/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
-import { statement } from '../../../io/sql/statement.ts';
-import { statementsOf } from '../../../io/sql/statements.ts';
-import { prepareTables } from '../../../io/sql/format.ts';
-import { SqlTable } from '../../../io/sql/table.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { type LogOptions, Reporter } from '../../../core/report.ts';
+import type { Database, SqlDialect } from '../../../engines/sql/database.ts';
+import { fullReasonOf, isLockedByBranch } from '../../../engines/sql/errors.ts';
+import { prepareTables } from '../../../engines/sql/format.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { statement } from '../../../engines/sql/statement.ts';
+import { statementsOf } from '../../../engines/sql/statements.ts';
+import { SqlTable } from '../../../engines/sql/table.ts';
 import { asBuiltIn, callOf, reusedIdError, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
 import { BranchFence } from '../fence.ts';
 import { lockTimeoutError, nameOf, type BranchNames } from '../finish.ts';

@@ -2,7 +2,7 @@
  * Reads the row changes that triggers recorded for a transaction branch, and works out the statements that undo them.
  * Each change has a sequence number (`seq`), and images of the row before (`old`) and after (`new`) it.
  */
-import type { Query, Row } from '../../../io/sql/query.ts';
+import type { Query, Row } from '../../../engines/sql/query.ts';
 import { ALL_ROWS, isTrue, read, type Dialect, type RestoreStep, type Side, type TrackedTable } from './dialect.ts';
 import { hasKey } from './fragments.ts';
 import { inChunks } from './log.ts';

@@ -2,8 +2,8 @@
  * What each SQL database must provide for AT (automatic transactions). Triggers record the old and new values (images)
  * of each row that a branch changes, so that the changes can be undone after they have committed.
  */
-import type { Database, SqlDialect } from '../../../io/sql/database.ts';
-import { withSnakeCaseColumns, type Query, type Row } from '../../../io/sql/query.ts';
+import type { Database, SqlDialect } from '../../../engines/sql/database.ts';
+import { withSnakeCaseColumns, type Query, type Row } from '../../../engines/sql/query.ts';
 import type { BranchNames } from '../finish.ts';
 import type { TableName } from './names.ts';
 

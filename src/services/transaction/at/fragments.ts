@@ -3,7 +3,7 @@
  * holds the old and new values (images) of changed rows. `column.old` and `column.new` name a column's two image
  * columns.
  */
-import { columnTypes } from '../../../io/sql/table.ts';
+import { columnTypes } from '../../../engines/sql/table.ts';
 import type { Column, Dialect, RestoreStep, Side, TrackedTable } from './dialect.ts';
 
 /** The trigger events, and the row images that each event has. */

@@ -3,8 +3,8 @@
  * before (`old_`) and after (`new_`) a change. A column that was added while branches were open also gets a `had_`
  * marker, which is null in earlier changes.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { read, runAll, type CatalogColumn, type Column, type Dialect, type TrackedTable } from './dialect.ts';
 import { joinColumns } from './fragments.ts';
 import { quoted, type TableName } from './names.ts';

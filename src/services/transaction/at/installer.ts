@@ -2,13 +2,13 @@
  * Prepares a user's table for automatic undo (AT). Installing a table creates an undo table for the old and new values
  * (images) of changed rows, a lock table, and the triggers that fill both.
  */
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { Warner } from '../../../base/core/report.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { classifySqlError, fullReasonOf, isForbidden } from '../../../io/sql/errors.ts';
-import { isRecordedTable } from '../../../io/sql/format.ts';
-import type { Query } from '../../../io/sql/query.ts';
-import { statement } from '../../../io/sql/statement.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import type { Warner } from '../../../core/report.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { classifySqlError, fullReasonOf, isForbidden } from '../../../engines/sql/errors.ts';
+import { isRecordedTable } from '../../../engines/sql/format.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { statement } from '../../../engines/sql/statement.ts';
 import { isOurs, runAll, type Dialect, type LockTable, type TrackedTable, type Trigger } from './dialect.ts';
 import { EVENTS } from './fragments.ts';
 import { alterImages, createImages, isInUse, tableInUse } from './images.ts';

@@ -3,8 +3,8 @@
  * change of a transaction branch. The row's old and new values (images) are in its table's undo table, under the same
  * number.
  */
-import type { Query } from '../../../io/sql/query.ts';
-import { statement } from '../../../io/sql/statement.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { statement } from '../../../engines/sql/statement.ts';
 import type { BranchNames } from '../finish.ts';
 import { ALL_ROWS, read, type Dialect } from './dialect.ts';
 import { LOG, parseName, type TableName } from './names.ts';

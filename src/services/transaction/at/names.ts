@@ -1,9 +1,9 @@
 /**
  * The names of the helper tables that automatic undo (AT) creates, and the parsing and quoting of users' table names.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { hashKey128 } from '../../../base/hashing/key.ts';
-import type { SqlDialect } from '../../../io/sql/database.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import type { SqlDialect } from '../../../engines/sql/database.ts';
+import { hashKey128 } from '../../../hashing/key.ts';
 
 /** The log table, which assigns sequence numbers to the changes of all branches. */
 export const LOG = 'quorate_undo';

@@ -2,10 +2,10 @@
  * Keeps automatic undo working across schema migrations. Installing a table creates triggers for its current columns,
  * so a migrated table must be installed again, or some of its changes would not be recorded.
  */
-import { causesOf } from '../../../base/core/reason.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { causesOf } from '../../../core/reason.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { classifySqlError, fullReasonOf } from '../../../engines/sql/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { nameOf, type BranchNames } from '../finish.ts';
 import type { Change } from './changes.ts';
 import type { Dialect, TouchedTable } from './dialect.ts';

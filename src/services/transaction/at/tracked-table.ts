@@ -2,9 +2,9 @@
  * Compares a user's table with the undo and lock tables that were created to record its changes, to find added, dropped
  * and renamed columns.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { encoder } from '../../../base/core/utf8.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { encoder } from '../../../core/utf8.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import type { CatalogColumn, Column, Dialect, TrackedTable } from './dialect.ts';
 import { quoted, type TableName } from './names.ts';
 

@@ -2,9 +2,9 @@
  * Rolls back a committed transaction branch, from the old and new row values (images) that triggers recorded for each
  * of its changes.
  */
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { classifySqlError, fullReasonOf } from '../../../engines/sql/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { nameOf, type BranchNames } from '../finish.ts';
 import { changedByOthers, inverseOf, joinReplacements, readChanges, planRepairs, type Change } from './changes.ts';
 import {

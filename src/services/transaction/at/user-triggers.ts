@@ -1,4 +1,4 @@
-import type { Query } from '../../../io/sql/query.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { isOurs, type Dialect, type Trigger } from './dialect.ts';
 import { MAX_TEXT_LENGTH, parseName, type TableName } from './names.ts';
 

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { retryForever, Lifetime } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { retryForever, Lifetime } from '../../../core/waiting/index.ts';
 import type { CommitCommand } from './protocol.ts';
 
 /** Passes the result of a call to the state machine of the commit protocol. */

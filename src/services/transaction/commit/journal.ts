@@ -1,13 +1,13 @@
 /** Persists the state of a commit node in its journal, and restores it after a restart. */
-import { messagePackCodec } from '../../../base/codec/messagepack.ts';
-import { MalformedError } from '../../../base/core/errors.ts';
-import type { Journal } from '../../../base/core/journal.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { decodeBlocks } from '../../../io/driver/blocks.ts';
-import { checkpoint } from '../../../io/driver/checkpoint.ts';
-import type { OptionGuard } from '../../../io/driver/option-guard.ts';
-import { RecordCheckpoints, recordChunks } from '../../../io/driver/record-checkpoints.ts';
-import { replayGroup } from '../../../io/driver/replay-group.ts';
+import { messagePackCodec } from '../../../core/codec/messagepack.ts';
+import { MalformedError } from '../../../core/errors.ts';
+import type { Journal } from '../../../core/journal.ts';
+import type { Report } from '../../../core/report.ts';
+import { decodeBlocks } from '../../../host/driver/blocks.ts';
+import { checkpoint } from '../../../host/driver/checkpoint.ts';
+import type { OptionGuard } from '../../../host/driver/option-guard.ts';
+import { RecordCheckpoints, recordChunks } from '../../../host/driver/record-checkpoints.ts';
+import { replayGroup } from '../../../host/driver/replay-group.ts';
 import type { CommitProtocol } from './protocol.ts';
 import { parseSettlement, Settlements, type Settlement, type SettlementRecord } from './settlements.ts';
 

@@ -2,10 +2,10 @@
  * The base classes of the commit protocols' state machines. Each node has two roles, coordinator and participant, and
  * both resend unanswered messages in periodic retry rounds.
  */
-import { BaseMachine } from '../../../base/core/base-machine.ts';
-import type { Input } from '../../../base/core/machine.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber } from '../../../base/core/options.ts';
+import { BaseMachine } from '../../../core/base-machine.ts';
+import type { Input } from '../../../core/machine.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkNumber } from '../../../core/options.ts';
 import { isEmpty } from './commit-history.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from './participant.ts';
 import type { CommitCommand, CommitOutput, MissingRecords } from './protocol.ts';

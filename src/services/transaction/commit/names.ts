@@ -2,10 +2,10 @@
  * Validators and parsers for the values that all commit protocols share: transaction names, participant lists, votes
  * and decisions.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNodeId, isNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkList } from '../../../base/core/options.ts';
-import { listOf, nodeId, oneOf, type Parse } from '../../../base/core/fields.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { listOf, nodeId, oneOf, type Parse } from '../../../core/fields.ts';
+import { checkNodeId, isNodeId, type NodeId } from '../../../core/node-id.ts';
+import { checkList } from '../../../core/options.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from './participant.ts';
 
 /** The most participants that a transaction may have. */

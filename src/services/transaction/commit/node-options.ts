@@ -1,8 +1,8 @@
-import type { FixedMembers } from '../../../base/core/members.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { ReportOptions } from '../../../base/core/report.ts';
-import { setAddresses } from '../../../io/driver/member-addresses.ts';
-import { resolveNodeOptions, type NodeOptions } from '../../../io/driver/node-options.ts';
+import type { FixedMembers } from '../../../core/members.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import type { ReportOptions } from '../../../core/report.ts';
+import { setAddresses } from '../../../host/driver/member-addresses.ts';
+import { resolveNodeOptions, type NodeOptions } from '../../../host/driver/node-options.ts';
 import type { Participant } from './participant.ts';
 import type { AnyCommitProtocol } from './protocol.ts';
 import { twoPhaseCommit } from './two-phase/protocol.ts';

@@ -1,18 +1,20 @@
-import { copyData } from '../../../base/core/copy-data.ts';
-import { ClosedError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { type Report, Reporter, type Warner } from '../../../base/core/report.ts';
-import { systemSeed } from '../../../base/core/system.ts';
-import { holdProcessUntil } from '../../../base/waiting/index.ts';
-import { Lifetime } from '../../../base/waiting/lifetime.ts';
-import { ChannelDriver, type NodeStatus } from '../../../io/driver/channel-driver.ts';
-import { Emitter, type NodeEmitter } from '../../../io/driver/emitter.ts';
-import { memberListCheck, OptionGuard } from '../../../io/driver/option-guard.ts';
-import { callListeners, emitFailure } from '../../../io/driver/node-events.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { openCall, OpenCalls, type OpenCall } from '../../../io/requests/open-calls.ts';
-import type { Requests } from '../../../io/requests/request.ts';
+import { copyData } from '../../../core/copy-data.ts';
+import { ClosedError, OverloadedError, QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { type Report, Reporter, type Warner } from '../../../core/report.ts';
+import { systemSeed } from '../../../core/system.ts';
+import { holdProcessUntil } from '../../../core/waiting/index.ts';
+import { Lifetime } from '../../../core/waiting/lifetime.ts';
+import { ChannelDriver, type NodeStatus } from '../../../host/driver/channel-driver.ts';
+import { Emitter, type NodeEmitter } from '../../../host/driver/emitter.ts';
+import { callListeners, emitFailure } from '../../../host/driver/node-events.ts';
+import { memberListCheck, OptionGuard } from '../../../host/driver/option-guard.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
+import { openCall, OpenCalls, type OpenCall } from '../../../host/requests/open-calls.ts';
+import type { Requests } from '../../../host/requests/request.ts';
+import { BackgroundRetries, type ReportProblem } from './background-retries.ts';
+import { DecisionRecorder } from './decision-recorder.ts';
 import { CommitJournal, requireSameProtocol } from './journal.ts';
 import { checkParticipants, checkTransaction } from './names.ts';
 import { resolveCommitNodeOptions, type CommitNodeOptions, type ResolvedCommitNodeOptions } from './node-options.ts';
@@ -28,8 +30,6 @@ import type {
   HeuristicReport,
   MissingRecords,
 } from './protocol.ts';
-import { DecisionRecorder } from './decision-recorder.ts';
-import { BackgroundRetries, type ReportProblem } from './background-retries.ts';
 import { ResourceManager, type StuckTransaction } from './resource.ts';
 import { checkSettlement, type Settlement } from './settlements.ts';
 

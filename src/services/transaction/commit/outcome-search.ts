@@ -3,10 +3,10 @@
  * It starts no new attempt: a participant votes no on a transaction that it has finished and forgotten, so a new
  * attempt cannot tell an abort from an old commit.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { exponentialMs, sleepInBackground } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { exponentialMs, sleepInBackground } from '../../../core/waiting/index.ts';
 import type { CommitDecision } from './participant.ts';
 
 /** A node's knowledge of a transaction. `pending`: ask again. `unknown`: the node has no record of it. */

@@ -1,5 +1,5 @@
-import type { Machine } from '../../../base/core/machine.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Machine } from '../../../core/machine.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from './participant.ts';
 
 /** The input from a `CommitNode` to its protocol machine: requests, and answers to the machine's outputs. */

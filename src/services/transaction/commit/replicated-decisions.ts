@@ -2,13 +2,13 @@
  * A decision log for commit protocols, kept on a replicated log so that another coordinator can take over after a
  * crash.
  */
-import { messagePackCodec } from '../../../base/codec/messagepack.ts';
-import { copyData } from '../../../base/core/copy-data.ts';
-import { decodeBlocks } from '../../../io/driver/blocks.ts';
-import { recordChunks } from '../../../io/driver/record-checkpoints.ts';
-import { count, parseFields, parseKind, type FieldParsers, type ParsersByType } from '../../../base/core/fields.ts';
-import type { ReplicatedLog } from '../../../replication/log/replicated-log.ts';
-import type { CommittedCommand, StateMachine } from '../../../replication/log/state-machine.ts';
+import { messagePackCodec } from '../../../core/codec/messagepack.ts';
+import { copyData } from '../../../core/copy-data.ts';
+import { count, parseFields, parseKind, type FieldParsers, type ParsersByType } from '../../../core/fields.ts';
+import { decodeBlocks } from '../../../host/driver/blocks.ts';
+import { recordChunks } from '../../../host/driver/record-checkpoints.ts';
+import type { ReplicatedLog } from '../../../host/log/replicated-log.ts';
+import type { CommittedCommand, StateMachine } from '../../../host/log/state-machine.ts';
 import { decision, participants, transaction } from './names.ts';
 import type { DecisionLog, DecisionRecord } from './protocol.ts';
 

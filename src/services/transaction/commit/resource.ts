@@ -1,10 +1,10 @@
-import { asOneCall } from '../../../base/core/outcome.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
+import { asOneCall } from '../../../core/outcome.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { wrapError, type SubmitCommand, type BackgroundRetries, type ReportProblem } from './background-retries.ts';
 import type { CommitJournal } from './journal.ts';
 import type { KnownOutcome } from './outcome-search.ts';
 import { outcomeOf, recordOutcome, type Outcomes } from './outcomes.ts';
 import type { CommitDecision, Ending, HeuristicOutcome, Participant, Vote } from './participant.ts';
-import { wrapError, type SubmitCommand, type BackgroundRetries, type ReportProblem } from './background-retries.ts';
 import type { Settlement } from './settlements.ts';
 
 /** A transaction that a participant keeps failing to commit or abort. The node keeps retrying. */

@@ -1,5 +1,5 @@
-import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { oneOf, parseKind, text, type Parse, type ParsersByType } from '../../../base/core/fields.ts';
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../core/errors.ts';
+import { oneOf, parseKind, text, type Parse, type ParsersByType } from '../../../core/fields.ts';
 import { decision, transaction } from './names.ts';
 import type { CommitDecision } from './participant.ts';
 

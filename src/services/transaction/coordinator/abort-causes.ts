@@ -1,7 +1,7 @@
 /** Only a refusal aborts a saga. A bug pauses it, unless it holds database locks, which a pause would keep. */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { causesOf } from '../../../base/core/reason.ts';
-import { isInvalidStatement } from '../../../io/sql/errors.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { causesOf } from '../../../core/reason.ts';
+import { isInvalidStatement } from '../../../engines/sql/errors.ts';
 import { kindOf, type BranchKind } from '../branch.ts';
 import { StepErrorCodec } from './error-codec.ts';
 import { storedError, TransactionAbortedError } from './errors.ts';

@@ -1,5 +1,5 @@
 /** The stored links between a child saga and its parent. See `children.ts`. */
-import { isQuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError } from '../../../core/errors.ts';
 import { CHILD_ENDED, CHILD_WAKE } from '../records.ts';
 import { hasEnded, type TransactionRecord, type TransactionStore } from '../store/store.ts';
 import { changeTransaction, isSuspended } from './requests.ts';

@@ -3,8 +3,8 @@
  * decision and finished its steps, it writes its result into a record of the parent, and only then ends. The parent
  * waits for that record as it waits for an event.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { hashKey128 } from '../../../base/hashing/key.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { hashKey128 } from '../../../hashing/key.ts';
 import { CHILD_ENDED, CHILD_STARTED, CHILD_STOPPED, CHILD_WAKE, storedName } from '../records.ts';
 import { hasEnded, type TransactionRecord } from '../store/store.ts';
 import { endingOf, parentOf, withParent, type ChildEnding } from './child-records.ts';

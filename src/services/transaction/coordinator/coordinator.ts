@@ -3,38 +3,38 @@
  * saga functions, and delivers the results to waiting callers. A wake is a notification that a transaction has changed
  * or ended, which triggers an early poll.
  */
-import type { Cancel } from '../../../base/core/clock.ts';
-import { ClosedError, isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { checkSignal, holdProcessUntil, unlessAborted, observeLease, Lifetime } from '../../../base/waiting/index.ts';
-import { StoreCalls } from '../../../base/waiting/store-calls.ts';
-import { addWork, closeAfterDrain, drainBackground } from '../../../base/waiting/work.ts';
-import { outsideTrace } from '../../../io/requests/traced.ts';
-import { checkName } from '../../../io/sql/table.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { ClosedError, isQuorateError, OverloadedError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { checkSignal, holdProcessUntil, unlessAborted, observeLease, Lifetime } from '../../../core/waiting/index.ts';
+import { StoreCalls } from '../../../core/waiting/store-calls.ts';
+import { addWork, closeAfterDrain, drainBackground } from '../../../core/waiting/work.ts';
+import { checkName } from '../../../engines/sql/table.ts';
+import { outsideTrace } from '../../../host/requests/traced.ts';
 import { storedName } from '../records.ts';
 import { isLocal, type LocalStore, type TransactionHistory } from '../store/store.ts';
 import { CHANGED, ENDED, flushWakes, wakeChannelOf, type WakeChannel } from '../store/wakes.ts';
 import { DeferredCreation } from './deferred-creation.ts';
 import { needsAttentionError, rethrowToCaller } from './errors.ts';
 import { EventSender } from './event-sender.ts';
+import type { RunOutcome } from './execution-end.ts';
 import { Housekeeping } from './housekeeping.ts';
+import { reportLostLease, SagaLeaseRenewer } from './lease-renewer.ts';
 import { TransactionOperator } from './operator.ts';
 import { checkCoordinatorOptions, checkSagas, type CoordinatorOptions, type CoordinatorSettings } from './options.ts';
 import { PollSchedule } from './poll-schedule.ts';
 import { enqueue, unknownTransaction } from './requests.ts';
 import { ResultReader } from './result-reader.ts';
 import { encodeInput } from './results.ts';
-import type { RunOutcome } from './execution-end.ts';
 import { SagaRun } from './run.ts';
 import { type AnySaga, type Saga, type SendEventOptions } from './saga.ts';
 import { initialHistory, requireSameRequest, type StartRequest } from './start-request.ts';
+import type { CoordinatorStatus } from './status.ts';
 import { checkStepName } from './step.ts';
-import { reportLostLease, SagaLeaseRenewer } from './lease-renewer.ts';
+import { traceStart } from './traced.ts';
 import { ResultWaiters } from './waiters.ts';
 import { createWorker, Registrations, type Registration, type SagaWorker } from './workers.ts';
-import type { CoordinatorStatus } from './status.ts';
-import { traceStart } from './traced.ts';
 
 /** Options of a call that waits for a transaction. */
 export interface WaitOptions {

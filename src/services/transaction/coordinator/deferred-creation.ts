@@ -1,6 +1,6 @@
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { withUnknownOutcome } from '../../../core/outcome.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import type { LocalStore, NewTransaction, TransactionRecord } from '../store/store.ts';
 
 /**

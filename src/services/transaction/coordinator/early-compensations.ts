@@ -2,7 +2,7 @@
  * Compensates failed steps while their saga continues. A compensation that waited for the end of the saga could undo a
  * later attempt at the same work.
  */
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
 import { needsAttentionError } from './errors.ts';
 import { finishSteps, type FinishResult } from './finish.ts';
 import type { SagaLedger } from './ledger.ts';

@@ -3,7 +3,7 @@
  * the same path. Size is limited, and fields that may hold credentials are left out, unless the saga lists the error's
  * class in its `errors` option.
  */
-import { isDate } from '../../../base/core/date.ts';
+import { isDate } from '../../../core/date.ts';
 import {
   ClosedError,
   errorClassOf,
@@ -13,11 +13,11 @@ import {
   OverloadedError,
   QuorateError,
   TimeoutError,
-} from '../../../base/core/errors.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { isError } from '../../../base/core/reason.ts';
-import { FinalError } from '../../../base/waiting/retry-decision.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+} from '../../../core/errors.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { isError } from '../../../core/reason.ts';
+import { FinalError } from '../../../core/waiting/retry-decision.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import { storedValue, stringifyValue, valueOf, type StoredValue } from '../stored-value.ts';
 import { TransactionAbortedError } from './errors.ts';
 import type { AnySaga } from './saga.ts';

@@ -2,19 +2,19 @@
  * Classifies the errors of saga steps (whether to retry, and whether the step may have taken effect), and converts
  * errors to and from their stored form.
  */
-import { withCallerStack } from '../../../base/core/caller-stack.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { meaningOf } from '../../../base/core/error-meaning.ts';
-import { isErrorClass, isQuorateError, QuorateError, type Outcome } from '../../../base/core/errors.ts';
-import { isDefiniteRefusal } from '../../../base/core/outcome.ts';
-import { causesOf, isError, reasonOf } from '../../../base/core/reason.ts';
-import { failedStatusOf, retryAfterHeaderOf, throwIfRedirected } from '../../../base/core/response.ts';
-import { parseRetryAfter } from '../../../base/core/system.ts';
-import { FinalError } from '../../../base/waiting/retry-decision.ts';
-import { fullReasonOf, isPermanent } from '../../../io/sql/errors.ts';
+import { withCallerStack } from '../../../core/caller-stack.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { meaningOf } from '../../../core/error-meaning.ts';
+import { isErrorClass, isQuorateError, QuorateError, type Outcome } from '../../../core/errors.ts';
+import { isDefiniteRefusal } from '../../../core/outcome.ts';
+import { causesOf, isError, reasonOf } from '../../../core/reason.ts';
+import { failedStatusOf, retryAfterHeaderOf, throwIfRedirected } from '../../../core/response.ts';
+import { parseRetryAfter } from '../../../core/system.ts';
+import { FinalError } from '../../../core/waiting/retry-decision.ts';
+import { fullReasonOf, isPermanent } from '../../../engines/sql/errors.ts';
 import { storedValue, valueOf, type StoredValue } from '../stored-value.ts';
-import type { Effect } from './step.ts';
 import type { SerializedStepError } from './error-codec.ts';
+import type { Effect } from './step.ts';
 
 /**
  * The transaction was aborted, and all its steps were compensated. Code `transaction-aborted`; `cause` is the error

@@ -2,8 +2,8 @@
  * Implements `Coordinator.send`. Each event name has a queue of numbered, write-once records (slots), and an event goes
  * into the first empty slot. See `events.ts`.
  */
-import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { asOneCall, type TrackWrite } from '../../../base/core/outcome.ts';
+import { OverloadedError, QuorateError } from '../../../core/errors.ts';
+import { asOneCall, type TrackWrite } from '../../../core/outcome.ts';
 import type { StepRecord, TransactionChange, TransactionHistory } from '../store/store.ts';
 import { listEvents, withSlot, deduplicationKeyOf, parseEventQueues, eventRecordName, timesOut } from './events.ts';
 import { History, type StoredEvent, type StoredWait } from './history.ts';

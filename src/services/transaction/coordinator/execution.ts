@@ -1,28 +1,28 @@
-import type { Cancel } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { asInterruption } from '../../../base/core/interruption.ts';
-import { onDeadline, sleepInBackground, waitAtMost, observeOrigin } from '../../../base/waiting/index.ts';
-import { fullReasonOf } from '../../../io/sql/errors.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { asInterruption } from '../../../core/interruption.ts';
+import { onDeadline, sleepInBackground, waitAtMost, observeOrigin } from '../../../core/waiting/index.ts';
+import { fullReasonOf } from '../../../engines/sql/errors.ts';
 import { holdsLocks, isBugInSaga } from './abort-causes.ts';
-import type { Backoff } from './paused-steps.ts';
-import { StepRunner } from './step-runner.ts';
 import type { Continuation } from './continuation.ts';
+import { StepErrorCodec } from './error-codec.ts';
 import { setErrorStep, restoredError } from './errors.ts';
+import type { ExecutionEnd, Interruption } from './execution-end.ts';
 import type { StepBeginRecord, StoredStepOutcome } from './history.ts';
 import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.ts';
 import type { CoordinatorSettings } from './options.ts';
+import { OutcomeQueue } from './outcome-queue.ts';
+import type { Backoff } from './paused-steps.ts';
 import { Replay, REPLAY_MS } from './replay.ts';
 import { encodeResult, valueOf, type StoredResult } from './results.ts';
 import { createSagaStep, type SagaStepHost, type StepCall } from './saga-step.ts';
 import type { AnySaga, FunctionStepOptions } from './saga.ts';
 import { StepFactory } from './step-factory.ts';
+import { StepRunner } from './step-runner.ts';
 import { MAX_IN_MEMORY_WAIT_MS, isPivot, mayHaveHappened, type Delivery, type ExecutedStep } from './step.ts';
-import { StepErrorCodec } from './error-codec.ts';
-import { OutcomeQueue } from './outcome-queue.ts';
 import { collectVotes, isHeld } from './votes.ts';
 import { findRacedWait, type Wait, type WaitCall } from './wait-call.ts';
 import { Waits } from './waits.ts';
-import type { ExecutionEnd, Interruption } from './execution-end.ts';
 
 /** The default of `maxHoldMs`: how long a step may keep its database transaction open until the saga's decision. */
 const HELD_BRANCH_MS = 60_000;

@@ -2,9 +2,9 @@
  * The last phase of a saga: once the decision to commit or abort is made, runs the confirmations and compensations of
  * its steps.
  */
-import { runObserved, sleepInBackground } from '../../../base/waiting/index.ts';
-import { FinalError } from '../../../base/waiting/retry-decision.ts';
-import { fullReasonOf } from '../../../io/sql/errors.ts';
+import { runObserved, sleepInBackground } from '../../../core/waiting/index.ts';
+import { FinalError } from '../../../core/waiting/retry-decision.ts';
+import { fullReasonOf } from '../../../engines/sql/errors.ts';
 import { jointWorkOf, kindOf, markCall, type BranchContext } from '../branch.ts';
 import { finishedMark } from '../records.ts';
 import type { StepRecord } from '../store/store.ts';
@@ -14,8 +14,8 @@ import type { SagaLedger } from './ledger.ts';
 import type { CoordinatorSettings } from './options.ts';
 import type { RetryOptions } from './saga.ts';
 import { requestedDelayMs, createStepContext, stepBackoffMs, type ExecutedStep } from './step.ts';
-import { isHeld } from './votes.ts';
 import { traceStep } from './traced.ts';
+import { isHeld } from './votes.ts';
 
 /** The result of confirming or compensating steps. */
 export interface FinishResult {

@@ -1,9 +1,9 @@
 /** Reports a compensation or confirmation that does not return, and lets an operator's retry interrupt it. */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { asInterruption } from '../../../base/core/interruption.ts';
-import { after, linkAbort, sleepInBackground, unlessAborted } from '../../../base/waiting/index.ts';
-import { FinalError } from '../../../base/waiting/retry-decision.ts';
-import { storableReason } from '../../../io/sql/table.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { asInterruption } from '../../../core/interruption.ts';
+import { after, linkAbort, sleepInBackground, unlessAborted } from '../../../core/waiting/index.ts';
+import { FinalError } from '../../../core/waiting/retry-decision.ts';
+import { storableReason } from '../../../engines/sql/table.ts';
 import { RETRY } from '../records.ts';
 import { needsAttentionError } from './errors.ts';
 import type { SagaLedger } from './ledger.ts';

@@ -2,11 +2,11 @@
  * Saga steps (branches) that change a SQL database. A fence is a deduplication table in that database. Each operation
  * writes a row to it in the same transaction as its work, which detects repeated and reordered calls.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { FinalError } from '../../../base/waiting/retry-decision.ts';
-import { handlerTransaction, withinHandlerQuota } from '../../../io/sql/handler-share.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { FinalError } from '../../../core/waiting/retry-decision.ts';
+import { handlerTransaction, withinHandlerQuota } from '../../../engines/sql/handler-share.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import {
   asBuiltIn,
   callOf,

@@ -1,5 +1,5 @@
-import { QuorateError } from '../../../base/core/errors.ts';
-import { waitAtMost, onLeaseSkip } from '../../../base/waiting/index.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { waitAtMost, onLeaseSkip } from '../../../core/waiting/index.ts';
 import type { TransactionHistory } from '../store/store.ts';
 import type { CoordinatorSettings } from './options.ts';
 import type { SagaRun } from './run.ts';

@@ -2,9 +2,9 @@
  * Writes a running saga's progress to the store. A coordinator may write only while it holds the transaction's claim: a
  * lease with a fencing token, which the store checks on every write.
  */
-import { expectWork, retryTemporary, observeRetry } from '../../../base/waiting/index.ts';
-import { fullReasonOf } from '../../../io/sql/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { expectWork, retryTemporary, observeRetry } from '../../../core/waiting/index.ts';
+import { fullReasonOf } from '../../../engines/sql/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { jointWorkOf, type JointWork } from '../branch.ts';
 import { ABORT, BEGIN, RETRY } from '../records.ts';
 import {

@@ -1,6 +1,6 @@
-import { INTERNALS } from '../../../base/core/copies.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { asOneCall } from '../../../base/core/outcome.ts';
+import { INTERNALS } from '../../../core/copies.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { asOneCall } from '../../../core/outcome.ts';
 import { ABORT, BEGIN, CHILD, CONTINUES, finishedMark, parseStoredName, SUSPENSION, RETRY, RUN } from '../records.ts';
 import type {
   ListOptions,

@@ -1,12 +1,12 @@
-import { callListeners } from '../../../base/core/call-listener.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
-import { systemRandom, systemClock } from '../../../base/core/system.ts';
+import { callListeners } from '../../../core/call-listener.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { type ReportOptions, Reporter, type Warner } from '../../../core/report.ts';
+import { systemRandom, systemClock } from '../../../core/system.ts';
 import type { TransactionStore } from '../store/store.ts';
-import type { AnySaga } from './saga.ts';
 import { sharedTurn } from './outcome-queue.ts';
+import type { AnySaga } from './saga.ts';
 
 /**
  * Options of `openCoordinator`. `onError` gets errors of the store, and errors with code `needs-attention`.

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { soon } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { soon } from '../../../core/waiting/index.ts';
 
 /** How many microtasks to yield so that a saga function can reach its next step. A generous estimate. */
 const MICROTASK_COUNT = 32;

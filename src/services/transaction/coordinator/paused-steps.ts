@@ -1,5 +1,5 @@
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { onDeadline } from '../../../base/waiting/index.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { onDeadline } from '../../../core/waiting/index.ts';
 import type { Interruption } from './execution-end.ts';
 import type { ExecutedStep } from './step.ts';
 

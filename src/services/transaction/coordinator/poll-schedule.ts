@@ -1,4 +1,4 @@
-import { backOffMs, WakeablePause } from '../../../base/waiting/index.ts';
+import { backOffMs, WakeablePause } from '../../../core/waiting/index.ts';
 import type { CoordinatorSettings } from './options.ts';
 
 /**

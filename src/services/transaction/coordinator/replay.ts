@@ -2,8 +2,8 @@
  * A saga function must follow its history: it calls every recorded step, as the same kind of step, before it does
  * anything new. Otherwise a renamed step would repeat its work under a new idempotency key.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
 import type { History } from './history.ts';
 import { causesOf, type ExecutedStep } from './step.ts';
 import type { Wait } from './wait-call.ts';

@@ -4,8 +4,8 @@
  * A request that wakes a transaction first stores a record, and then checks whether the claim was released. The owner
  * does the same in the opposite order (`SagaLedger.releaseClaim`), so at least one of the two sees the other.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { asOneCall } from '../../../base/core/outcome.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { asOneCall } from '../../../core/outcome.ts';
 import { SUSPENSION, RETRY } from '../records.ts';
 import {
   hasEnded,

@@ -1,7 +1,7 @@
 /** Encodes the results of sagas and steps, and the values of events, as JSON for the store. */
-import { mapInstances } from '../../../base/codec/value-types.ts';
-import { isError } from '../../../base/core/reason.ts';
-import { QuorateError, type Outcome } from '../../../base/core/errors.ts';
+import { mapInstances } from '../../../core/codec/value-types.ts';
+import { QuorateError, type Outcome } from '../../../core/errors.ts';
+import { isError } from '../../../core/reason.ts';
 import { encodeValue, type StoredValue } from '../stored-value.ts';
 import type { StoredError } from './errors.ts';
 

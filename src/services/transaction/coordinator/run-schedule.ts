@@ -1,4 +1,4 @@
-import { storableReason } from '../../../io/sql/table.ts';
+import { storableReason } from '../../../engines/sql/table.ts';
 import { storableStack } from '../../engine-client/stack.ts';
 import { SUSPENSION } from '../records.ts';
 import type { StepRecord } from '../store/store.ts';

@@ -1,22 +1,28 @@
-import { QuorateError } from '../../../base/core/errors.ts';
-import { asInterruption } from '../../../base/core/interruption.ts';
-import { onDeadline, waitAtMost } from '../../../base/waiting/index.ts';
-import { fullReasonOf } from '../../../io/sql/errors.ts';
-import { storableReason } from '../../../io/sql/table.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { asInterruption } from '../../../core/interruption.ts';
+import { onDeadline, waitAtMost } from '../../../core/waiting/index.ts';
+import { fullReasonOf } from '../../../engines/sql/errors.ts';
+import { storableReason } from '../../../engines/sql/table.ts';
 import { kindOf } from '../branch.ts';
 import { ABORT, CONTINUES } from '../records.ts';
 import type { StepRecord, TransactionHistory } from '../store/store.ts';
 import { isLocking, unexpectedAbortError } from './abort-causes.ts';
 import { parentOf, tellParent } from './child-records.ts';
 import { childRecordNames } from './children.ts';
-import type { DeferredCreation } from './deferred-creation.ts';
 import { continueAsNew, type Continuation } from './continuation.ts';
-import { isNonRetryable, storedError } from './errors.ts';
-import { Execution } from './execution.ts';
-import type { ExecutionEnd, RunOutcome } from './execution-end.ts';
-import { finishSteps, type FinishResult } from './finish.ts';
+import type { DeferredCreation } from './deferred-creation.ts';
 import { StepErrorCodec } from './error-codec.ts';
+import { isNonRetryable, storedError } from './errors.ts';
+import type { ExecutionEnd, RunOutcome } from './execution-end.ts';
+import { Execution } from './execution.ts';
+import { finishSteps, type FinishResult } from './finish.ts';
 import { ClaimLostError, SagaLedger, NotCommittedError } from './ledger.ts';
+import type { CoordinatorSettings } from './options.ts';
+import { valueOf, type StoredResult } from './results.ts';
+import { RunSchedule, type RetrySchedule } from './run-schedule.ts';
+import type { AnySaga } from './saga.ts';
+import { GRACE_MS, MAX_IN_MEMORY_WAIT_MS, type ExecutedStep } from './step.ts';
+import { traceRun } from './traced.ts';
 import {
   isInDoubt,
   needsCancel,
@@ -27,15 +33,9 @@ import {
   uncompensatableSteps,
   type StepsToFinish,
 } from './unfinished-steps.ts';
-import type { CoordinatorSettings } from './options.ts';
-import { valueOf, type StoredResult } from './results.ts';
-import type { AnySaga } from './saga.ts';
-import { RunSchedule, type RetrySchedule } from './run-schedule.ts';
-import { GRACE_MS, MAX_IN_MEMORY_WAIT_MS, type ExecutedStep } from './step.ts';
 import { reportUnreadEvents } from './unread-events.ts';
 import { unrecordedSteps } from './unrecorded.ts';
 import { collectVotes, isHeld, withdrawVotes } from './votes.ts';
-import { traceRun } from './traced.ts';
 
 /**
  * Advances a claimed transaction as far as possible: runs its function, records the decision, and then confirms or

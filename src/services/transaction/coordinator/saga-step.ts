@@ -1,8 +1,8 @@
 /** Builds the `step` function that a saga receives. It validates each call, and passes it to the saga's execution. */
-import { ClosedError, InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { Warner } from '../../../base/core/report.ts';
-import { checkName } from '../../../io/sql/table.ts';
+import { ClosedError, InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import type { Warner } from '../../../core/report.ts';
+import { checkName } from '../../../engines/sql/table.ts';
 import type { ChildCall } from './children.ts';
 import { encodeInput } from './results.ts';
 import type { AnySaga, ChildOptions, FunctionStepOptions, SagaStep } from './saga.ts';

@@ -1,8 +1,8 @@
-import type { UnlessMethods } from '../../../base/codec/stored-json.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
-import { checkName } from '../../../io/sql/table.ts';
+import type { UnlessMethods } from '../../../core/codec/stored-json.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../core/options.ts';
+import { checkName } from '../../../engines/sql/table.ts';
 import type { Branch, BranchContext } from '../branch.ts';
 import { storedName } from '../records.ts';
 import type { SagaEvent, SagaSelectOptions } from './select.ts';

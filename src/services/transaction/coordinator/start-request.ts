@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { checksumOf } from '../checksum.ts';
 import { parseStoredName } from '../records.ts';
 import type { NewTransaction, TransactionHistory, TransactionRecord } from '../store/store.ts';

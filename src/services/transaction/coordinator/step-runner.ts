@@ -3,8 +3,8 @@
  * estimate of whether the step has taken effect, which later decides whether to compensate it. Times named `...AgeMs`
  * count from the transaction's creation.
  */
-import { isQuorateError, QuorateError, TimeoutError, type Outcome } from '../../../base/core/errors.ts';
-import { afterEffects, isUsersOwn } from '../../../base/core/outcome.ts';
+import { isQuorateError, QuorateError, TimeoutError, type Outcome } from '../../../core/errors.ts';
+import { afterEffects, isUsersOwn } from '../../../core/outcome.ts';
 import {
   runObserved,
   sleepInBackground,
@@ -12,15 +12,15 @@ import {
   waitAtMost,
   withAnySignal,
   withTimeout,
-} from '../../../base/waiting/index.ts';
-import { fullReasonOf } from '../../../io/sql/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
+} from '../../../core/waiting/index.ts';
+import { fullReasonOf } from '../../../engines/sql/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { callOf, kindOf, markCall, operationOf, type JointWork } from '../branch.ts';
 import { BEGIN } from '../records.ts';
 import { holdsLocks, isBugInStep } from './abort-causes.ts';
 import { Children } from './children.ts';
-import { checkResponse, effectOfError, isNonRetryable } from './errors.ts';
 import { EarlyCompensations, type CompensationHost } from './early-compensations.ts';
+import { checkResponse, effectOfError, isNonRetryable } from './errors.ts';
 import type { StepBeginRecord } from './history.ts';
 import { ClaimLostError, NotCommittedError, type SagaLedger } from './ledger.ts';
 import type { CoordinatorSettings } from './options.ts';

@@ -1,7 +1,7 @@
 /** The in-memory state of a saga step, and helpers for running steps. */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { backOffMs } from '../../../base/waiting/index.ts';
-import { decideRetry } from '../../../base/waiting/retry-decision.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { backOffMs } from '../../../core/waiting/index.ts';
+import { decideRetry } from '../../../core/waiting/retry-decision.ts';
 import type { Branch, RecallingBranch } from '../branch.ts';
 import type { ChildCall } from './children.ts';
 import type { FunctionStepOptions, RetryOptions, StepContext } from './saga.ts';

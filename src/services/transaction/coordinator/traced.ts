@@ -2,7 +2,7 @@
  * Publishes sagas on tracing channels. The trace context is stored separately from the input. Otherwise, repeating
  * `start` from another trace would look like reusing the id with a different input.
  */
-import { trace, tracingChannel, type TracedWork } from '../../../io/requests/traced.ts';
+import { trace, tracingChannel, type TracedWork } from '../../../host/requests/traced.ts';
 import { TRACE } from '../records.ts';
 import type { StepRecord } from '../store/store.ts';
 import type { SagaLedger } from './ledger.ts';

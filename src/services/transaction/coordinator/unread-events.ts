@@ -1,4 +1,4 @@
-import { fullReasonOf } from '../../../io/sql/errors.ts';
+import { fullReasonOf } from '../../../engines/sql/errors.ts';
 import { needsAttentionError } from './errors.ts';
 import { listEvents, parseEventQueues, eventRecordName } from './events.ts';
 import type { CoordinatorSettings } from './options.ts';

@@ -1,7 +1,7 @@
 /** The calls with which a saga function waits, and the validation of their arguments. */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber } from '../../../base/core/options.ts';
-import { LIKELY_TIMESTAMP_MS } from '../../../base/waiting/retry-decision.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { LIKELY_TIMESTAMP_MS } from '../../../core/waiting/retry-decision.ts';
 import type { SagaSelectOptions } from './select.ts';
 import { causesOf, checkStepName, type ExecutedStep } from './step.ts';
 

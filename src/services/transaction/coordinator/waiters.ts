@@ -1,5 +1,5 @@
-import { markRefusal } from '../../../base/core/outcome.ts';
-import { PendingCalls } from '../../../base/waiting/index.ts';
+import { markRefusal } from '../../../core/outcome.ts';
+import { PendingCalls } from '../../../core/waiting/index.ts';
 import { hasEnded, type TransactionRecord } from '../store/store.ts';
 import { StepErrorCodec } from './error-codec.ts';
 import { restoredError, TransactionAbortedError } from './errors.ts';

@@ -1,7 +1,7 @@
 /** Implements `step.sleep`, `step.event`, `step.select` and `step.closeInbox` for a running saga. */
-import type { Cancel } from '../../../base/core/clock.ts';
-import { TimeoutError } from '../../../base/core/errors.ts';
-import { onDeadline, sleepInBackground, Lifetime } from '../../../base/waiting/index.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { TimeoutError } from '../../../core/errors.ts';
+import { onDeadline, sleepInBackground, Lifetime } from '../../../core/waiting/index.ts';
 import { BEGIN } from '../records.ts';
 import { childRecordNames, MAX_AWAITED_RECORDS } from './children.ts';
 import { withSlot, eventRecordName, timesOut, type QueuedEvent } from './events.ts';

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
-import { drainBackground } from '../../../base/waiting/work.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
+import { drainBackground } from '../../../core/waiting/work.ts';
 import { storedName } from '../records.ts';
 import type { AnySaga } from './saga.ts';
 

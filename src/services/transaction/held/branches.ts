@@ -1,9 +1,9 @@
-import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
-import type { Database } from '../../../io/sql/database.ts';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../core/report.ts';
+import { sleepInBackground, withTimeout } from '../../../core/waiting/index.ts';
+import type { Database } from '../../../engines/sql/database.ts';
 import { asBuiltIn, markOperation, type Branch, type BranchContext, type BranchWork, type Voter } from '../branch.ts';
 import { readDecision, type Decision, type DecisionStore } from '../decision.ts';
 import { BranchFence } from '../fence.ts';

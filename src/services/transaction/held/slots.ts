@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { OverloadedError, QuorateError } from '../../../core/errors.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
 import { callOf, type BranchContext } from '../branch.ts';
 
 /** The limits of one `HeldBranches` instance. Pools are compared by object identity. */

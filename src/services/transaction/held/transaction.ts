@@ -1,7 +1,7 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { lockTimeoutSql } from '../finish.ts';
 
 type Outcome = 'commit' | 'abort';

@@ -3,11 +3,11 @@
  * sent only if its local transaction commits. The order comes from timestamps (stamps) in the fence table, which
  * records each committed transaction for deduplication.
  */
-import type { SqlDialect } from '../../../io/sql/database.ts';
-import { classifySqlError } from '../../../io/sql/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
-import type { Statement } from '../../../io/sql/statement.ts';
-import { OWN_SCHEMA } from '../../../io/sql/table.ts';
+import type { SqlDialect } from '../../../engines/sql/database.ts';
+import { classifySqlError } from '../../../engines/sql/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import type { Statement } from '../../../engines/sql/statement.ts';
+import { OWN_SCHEMA } from '../../../engines/sql/table.ts';
 import type { BranchFence, FencedOperation } from '../fence.ts';
 
 /** The branch name under which the fence records all half messages. */

@@ -2,11 +2,11 @@
  * Retry schedules and failure handling for messages that could not be sent. In the public API, a "pause" is the backoff
  * delay before a retry.
  */
-import { callListeners } from '../../../base/core/call-listener.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber } from '../../../base/core/options.ts';
-import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { decideRetry } from '../../../base/waiting/retry-decision.ts';
+import { callListeners } from '../../../core/call-listener.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../core/report.ts';
+import { decideRetry } from '../../../core/waiting/retry-decision.ts';
 import type { MessageTable, StoredMessage } from './message-table.ts';
 import type { FailingMessage } from './message.ts';
 

@@ -2,11 +2,11 @@
  * Half messages: a message is first stored as pending, then its local transaction runs, and the message moves to the
  * outbox only if that transaction commits. A background check settles the messages of senders that died in between.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { type Report, type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
-import { observeLease, observeRetry } from '../../../base/waiting/index.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../../../core/report.ts';
+import { observeLease, observeRetry } from '../../../core/waiting/index.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { BranchFence } from '../fence.ts';
 import { tryEnterFence } from '../finish.ts';
 import { CommitOrder, earlierThan, operationOf, type CommittedHalfMessage } from './commit-order.ts';

@@ -1,5 +1,5 @@
-import type { Query, Row } from '../../../io/sql/query.ts';
-import { checkName } from '../../../io/sql/table.ts';
+import type { Query, Row } from '../../../engines/sql/query.ts';
+import { checkName } from '../../../engines/sql/table.ts';
 import { COLUMNS, MessageTable, toMessage, type NewMessage, type StoredMessage } from './message-table.ts';
 
 /** How many ids are read at once. */

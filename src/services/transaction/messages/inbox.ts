@@ -1,8 +1,8 @@
-import { trace } from '../../../io/requests/traced.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { withinHandlerQuota } from '../../../io/sql/handler-share.ts';
-import type { DriverQuery, Query } from '../../../io/sql/query.ts';
-import { checkName, readTableOption } from '../../../io/sql/table.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { withinHandlerQuota } from '../../../engines/sql/handler-share.ts';
+import type { DriverQuery, Query } from '../../../engines/sql/query.ts';
+import { checkName, readTableOption } from '../../../engines/sql/table.ts';
+import { trace } from '../../../host/requests/traced.ts';
 import { BranchFence, type FencedOperation } from '../fence.ts';
 import { traced } from './message.ts';
 

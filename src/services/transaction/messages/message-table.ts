@@ -2,15 +2,15 @@
  * The SQL table behind the outbox, notifications and half messages. Relays (background senders) read due messages from
  * it, and record each success or failure in it.
  */
-import { wallForDueTimes } from '../../../base/clock/due-time.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { observeRetry } from '../../../base/waiting/index.ts';
-import { autocommitWrite } from '../../../io/sql/autocommit.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { classifySqlError, fullReasonOf } from '../../../io/sql/errors.ts';
-import type { DriverQuery, Row } from '../../../io/sql/query.ts';
-import { afterCommit } from '../../../io/sql/statements.ts';
-import { scopeToCall } from '../../../io/sql/pool-share.ts';
+import { wallForDueTimes } from '../../../clock/due-time.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { observeRetry } from '../../../core/waiting/index.ts';
+import { autocommitWrite } from '../../../engines/sql/autocommit.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { classifySqlError, fullReasonOf } from '../../../engines/sql/errors.ts';
+import { scopeToCall } from '../../../engines/sql/pool-share.ts';
+import type { DriverQuery, Row } from '../../../engines/sql/query.ts';
+import { afterCommit } from '../../../engines/sql/statements.ts';
 import {
   checkName,
   inAppSchema,
@@ -19,7 +19,7 @@ import {
   SqlTable,
   storableReason,
   type ColumnTypes,
-} from '../../../io/sql/table.ts';
+} from '../../../engines/sql/table.ts';
 import { toJsonText } from '../../../traffic/rpc/json.ts';
 import { IN_XA } from '../xa/engine.ts';
 import type { FailingMessage } from './message.ts';

@@ -1,10 +1,10 @@
 /** The types, tracing channels and helpers that the outbox, the inbox and notifications share. */
-import type { Clock } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { isError } from '../../../base/core/reason.ts';
-import { failedStatusOf, retryAfterHeaderOf, throwIfRedirected } from '../../../base/core/response.ts';
-import { parseRetryAfter, systemRandom } from '../../../base/core/system.ts';
-import { tracingChannel, type TracedWork } from '../../../io/requests/traced.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { isError } from '../../../core/reason.ts';
+import { failedStatusOf, retryAfterHeaderOf, throwIfRedirected } from '../../../core/response.ts';
+import { parseRetryAfter, systemRandom } from '../../../core/system.ts';
+import { tracingChannel, type TracedWork } from '../../../host/requests/traced.ts';
 
 /** A message as it is sent. */
 export interface Message<Body = unknown> {

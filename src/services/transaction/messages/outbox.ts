@@ -2,13 +2,13 @@
  * The transactional outbox. A relay deletes each message once it is sent, so all relays of a table must have the same
  * target; the `rivals` guard detects a relay that has a different one.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { checkHandler } from '../../../base/core/callback-results.ts';
-import { onAbort } from '../../../base/waiting/index.ts';
-import { trace } from '../../../io/requests/traced.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import type { DriverQuery } from '../../../io/sql/query.ts';
+import { checkHandler } from '../../../core/callback-results.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { onAbort } from '../../../core/waiting/index.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import type { DriverQuery } from '../../../engines/sql/query.ts';
+import { trace } from '../../../host/requests/traced.ts';
 import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failures.ts';
 import { MessageTable, encodeMessageBody, type MessageCount } from './message-table.ts';
 import {

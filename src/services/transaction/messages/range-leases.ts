@@ -2,15 +2,15 @@
  * Shares a message table among relays (the background senders of all processes). Message keys are hashed into a fixed
  * number of ranges, and each range is leased to one relay.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { crc32 } from '../../../base/core/crc32.ts';
-import { encoder } from '../../../base/core/utf8.ts';
-import { expectWork, withSkippedTime } from '../../../base/waiting/index.ts';
-import { autocommitWrite } from '../../../io/sql/autocommit.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import type { Query, Row } from '../../../io/sql/query.ts';
-import { scopeToCall } from '../../../io/sql/pool-share.ts';
-import { inAppSchema, OWN_SCHEMA, SqlTable, type ColumnTypes } from '../../../io/sql/table.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { encoder } from '../../../core/utf8.ts';
+import { expectWork, withSkippedTime } from '../../../core/waiting/index.ts';
+import { autocommitWrite } from '../../../engines/sql/autocommit.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { scopeToCall } from '../../../engines/sql/pool-share.ts';
+import type { Query, Row } from '../../../engines/sql/query.ts';
+import { inAppSchema, OWN_SCHEMA, SqlTable, type ColumnTypes } from '../../../engines/sql/table.ts';
 
 /**
  * A row of the lease table: the lease of a range, or a relay's presence (then `name` equals `owner`). A live owner

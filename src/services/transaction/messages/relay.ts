@@ -3,11 +3,12 @@
  * key's messages as a group. A group is suspect if it is likely to fail, for example because it is a retry; suspect
  * groups get only part of the concurrency.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { TimeoutError } from '../../../base/core/errors.ts';
-import { checkNumber } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { TimeoutError } from '../../../core/errors.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../core/report.ts';
+import { Batch } from '../../../core/waiting/batch.ts';
 import {
   backOffMs,
   holdProcess,
@@ -16,17 +17,16 @@ import {
   WakeablePause,
   observeLease,
   Lifetime,
-} from '../../../base/waiting/index.ts';
-import { Batch } from '../../../base/waiting/batch.ts';
-import { Attempt, checkMaxStuck, Runner } from '../../../base/waiting/runner.ts';
-import { StoreCalls } from '../../../base/waiting/store-calls.ts';
-import { addWork, drainBackground } from '../../../base/waiting/work.ts';
-import { outsideTrace } from '../../../io/requests/traced.ts';
-import { SendScheduler, type MessageGroup } from './send-scheduler.ts';
+} from '../../../core/waiting/index.ts';
+import { Attempt, checkMaxStuck, Runner } from '../../../core/waiting/runner.ts';
+import { StoreCalls } from '../../../core/waiting/store-calls.ts';
+import { addWork, drainBackground } from '../../../core/waiting/work.ts';
+import { outsideTrace } from '../../../host/requests/traced.ts';
 import type { MessageTable, StoredMessage } from './message-table.ts';
 import { randomId } from './message.ts';
 import { RangeLeases, rangeOf } from './range-leases.ts';
 import { ReceiverTracker } from './receivers.ts';
+import { SendScheduler, type MessageGroup } from './send-scheduler.ts';
 import type { TargetGuard } from './target.ts';
 
 /**

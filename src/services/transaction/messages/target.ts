@@ -2,11 +2,11 @@
  * Detects relays that read the same outbox but send to different destinations (targets). Each message goes to only one
  * relay, so each destination would silently miss some messages.
  */
-import { INTERNALS } from '../../../base/core/copies.ts';
-import { crc32 } from '../../../base/core/crc32.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { encoder } from '../../../base/core/utf8.ts';
-import type { Database } from '../../../io/sql/database.ts';
+import { INTERNALS } from '../../../core/copies.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { encoder } from '../../../core/utf8.ts';
+import type { Database } from '../../../engines/sql/database.ts';
 import type { MessageTable } from './message-table.ts';
 
 /** Metadata that a built-in send function provides to its relay. */

@@ -2,8 +2,8 @@
  * The acceptor role of Paxos Commit. Acceptors store the participants' votes, so that the decision survives the failure
  * of the leader. Ballot 0, written as `null`, is the first round, in which each participant proposes its own vote.
  */
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { compareBallots, type Ballot } from '../../../paxos/ballot.ts';
 import type { Vote } from '../commit/participant.ts';
 import { resetTakeoverTimer, openUnlessFinished, sendDurably, write, type PaxosCommit } from './context.ts';
 import { sendDecision } from './ending.ts';

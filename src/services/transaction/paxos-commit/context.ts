@@ -1,8 +1,8 @@
-import { addEffect } from '../../../base/core/machine.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { nextRandom } from '../../../base/core/random.ts';
-import { exponentialMs } from '../../../base/waiting/index.ts';
-import type { PendingEffects } from '../../../replication/consensus/turn.ts';
+import { addEffect } from '../../../core/machine.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { nextRandom } from '../../../core/random.ts';
+import { exponentialMs } from '../../../core/waiting/index.ts';
+import type { PendingEffects } from '../../../host/consensus/turn.ts';
 import { outcomeOf } from '../commit/outcomes.ts';
 import type { CommitOutput, MissingRecords } from '../commit/protocol.ts';
 import type { PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.ts';

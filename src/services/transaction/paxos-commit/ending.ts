@@ -6,7 +6,7 @@
  * - `informant`: the node that sent the decision, and awaits this node's acknowledgement
  * - `asked`: whether a local caller is waiting for the decision
  */
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import type { CommitDecision, HeuristicOutcome } from '../commit/participant.ts';
 import {
   answerCaller,

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { majoritySize } from '../../../base/quorum/majority.ts';
-import type { Ballot } from '../../../replication/paxos/ballot.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Ballot } from '../../../paxos/ballot.ts';
+import { majoritySize } from '../../../quorum/majority.ts';
 import { output, sendDurably, write, type PaxosCommit } from './context.ts';
 import type { Ended, Roles } from './messages.ts';
 import { identityRecord, NO_TRANSACTION, type Transaction } from './state.ts';

@@ -3,9 +3,9 @@
  * `outbid` is the highest competing ballot, and `owing` lists the nodes that have not acknowledged the decision. No
  * other node takes over before `unrivalledUntil`.
  */
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { majoritySize } from '../../../base/quorum/majority.ts';
-import { ballotAbove, compareBallots } from '../../../replication/paxos/ballot.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { ballotAbove, compareBallots } from '../../../paxos/ballot.ts';
+import { majoritySize } from '../../../quorum/majority.ts';
 import type { Vote } from '../commit/participant.ts';
 import { persistPromise } from './acceptor.ts';
 import {

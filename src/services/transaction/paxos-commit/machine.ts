@@ -1,6 +1,6 @@
-import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { takeEffects } from '../../../replication/consensus/turn.ts';
+import { NOTHING, type Effects, type Input, type Machine } from '../../../core/machine.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { takeEffects } from '../../../host/consensus/turn.ts';
 import type { CommitCommand, CommitOutput } from '../commit/protocol.ts';
 import { handleBegin, handlePropose, handleVote } from './acceptor.ts';
 import { recordForgetfulPeer, resetTakeoverTimer, type PaxosCommit } from './context.ts';

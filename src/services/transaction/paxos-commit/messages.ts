@@ -1,6 +1,6 @@
 /** The messages and journal records of Paxos Commit. Phase numbers are those of classic Paxos. */
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Ballot } from '../../../replication/paxos/ballot.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Ballot } from '../../../paxos/ballot.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.ts';
 
 /** The leader and participants of a transaction. */

@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkNumber } from '../../../core/options.ts';
 import { checkNodeIds } from '../commit/names.ts';
 
 /** Options of `paxosCommit`. */

@@ -1,5 +1,5 @@
 /** The participant role of Paxos Commit: prepares the local resource, and sends its vote to the acceptors. */
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import type { Vote } from '../commit/participant.ts';
 import {
   addTransaction,

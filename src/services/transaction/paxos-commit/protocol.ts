@@ -2,7 +2,6 @@
  * Defines Paxos Commit as a commit protocol, with the parsers that validate its messages and journal records. Most
  * parsers are named after the field that they parse.
  */
-import { checkOptionKeys } from '../../../base/core/options.ts';
 import {
   count,
   nodeId,
@@ -13,8 +12,9 @@ import {
   type FieldParsers,
   type ParsersByType,
   type Parse,
-} from '../../../base/core/fields.ts';
-import { parseBallot, type Ballot } from '../../../replication/paxos/ballot.ts';
+} from '../../../core/fields.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { parseBallot, type Ballot } from '../../../paxos/ballot.ts';
 import {
   decision,
   heuristic,

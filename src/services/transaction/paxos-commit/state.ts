@@ -1,11 +1,11 @@
 /** The state of a Paxos Commit node, and its conversion to and from journal records. */
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { seedRandom, streamOf, type RandomState } from '../../../base/core/random.ts';
-import { compareBallots, type Ballot } from '../../../replication/paxos/ballot.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { seedRandom, streamOf, type RandomState } from '../../../core/random.ts';
+import { compareBallots, type Ballot } from '../../../paxos/ballot.ts';
+import { emptyHistory, findInHistory, historyEntries, type CommitHistory } from '../commit/commit-history.ts';
 import { mayHaveForgotten, outcomeOf, recordOutcome, recordWitnessed, type Witnessed } from '../commit/outcomes.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../commit/participant.ts';
 import type { WaitingTransaction } from '../commit/protocol.ts';
-import { emptyHistory, findInHistory, historyEntries, type CommitHistory } from '../commit/commit-history.ts';
 import type { Accepted, PaxosCommitMessage, PaxosCommitRecord, Roles } from './messages.ts';
 
 /** One ballot of a leader: an attempt to learn the chosen votes, or to have votes chosen. */

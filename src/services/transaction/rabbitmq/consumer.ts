@@ -1,11 +1,11 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { checkHandler } from '../../../base/core/callback-results.ts';
-import { asInterruption } from '../../../base/core/interruption.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { type LogOptions, type Report, Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import { checkHandler } from '../../../core/callback-results.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { ClosedError, isQuorateError, MalformedError, QuorateError } from '../../../core/errors.ts';
+import { asInterruption } from '../../../core/interruption.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { type LogOptions, type Report, Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
 import {
   backOffMs,
   holdProcess,
@@ -13,13 +13,13 @@ import {
   sleepInBackground,
   withTimeout,
   Lifetime,
-} from '../../../base/waiting/index.ts';
-import { KeyedMutex } from '../../../base/waiting/keyed-mutex.ts';
-import { drain, Runner } from '../../../base/waiting/runner.ts';
-import { decideRetry } from '../../../base/waiting/retry-decision.ts';
-import { addWork } from '../../../base/waiting/work.ts';
-import type { Query } from '../../../io/sql/query.ts';
-import { checkName } from '../../../io/sql/table.ts';
+} from '../../../core/waiting/index.ts';
+import { KeyedMutex } from '../../../core/waiting/keyed-mutex.ts';
+import { decideRetry } from '../../../core/waiting/retry-decision.ts';
+import { drain, Runner } from '../../../core/waiting/runner.ts';
+import { addWork } from '../../../core/waiting/work.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { checkName } from '../../../engines/sql/table.ts';
 import type { Inbox } from '../messages/inbox.ts';
 import type { AmqpMessage, ConnectAmqp } from './amqp.ts';
 import { Publisher } from './publisher.ts';

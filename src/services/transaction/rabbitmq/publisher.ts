@@ -1,8 +1,8 @@
 import { Buffer } from 'node:buffer';
-import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
 import {
   backOffMs,
   recordLastError,
@@ -11,8 +11,8 @@ import {
   withAnySignal,
   withTimeout,
   Lifetime,
-} from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+} from '../../../core/waiting/index.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { encodeMessageBody } from '../messages/message-table.ts';
 import type { Message } from '../messages/message.ts';
 import { asAdapter } from '../messages/target.ts';

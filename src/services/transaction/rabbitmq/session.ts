@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { encoder } from '../../../base/core/utf8.ts';
-import { onAbort, waitAtMost, withTimeout, Lifetime } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { encoder } from '../../../core/utf8.ts';
+import { onAbort, waitAtMost, withTimeout, Lifetime } from '../../../core/waiting/index.ts';
 import type { AmqpChannel, AmqpConnection, ConnectAmqp } from './amqp.ts';
 
 /** The header with the key of a message. */

@@ -2,11 +2,11 @@
  * Builds the batched SQL writes of the transaction table. A row's `due` column holds the time at which the transaction
  * can be claimed or, once it has ended, its negated end time; so `due > 0` selects unfinished transactions.
  */
-import type { SqlDialect } from '../../../io/sql/database.ts';
-import { classifySqlError } from '../../../io/sql/errors.ts';
-import type { Query, Row } from '../../../io/sql/query.ts';
-import { statement } from '../../../io/sql/statement.ts';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
+import type { SqlDialect } from '../../../engines/sql/database.ts';
+import { classifySqlError } from '../../../engines/sql/errors.ts';
+import type { Query, Row } from '../../../engines/sql/query.ts';
+import { statement } from '../../../engines/sql/statement.ts';
+import { NOW_MICROS_SQL } from '../../../engines/sql/time.ts';
 import { hasEnded, statesBefore, type NewTransaction, type TransactionChange, type TransactionState } from './store.ts';
 
 /**

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { OverloadedError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { checkName } from '../../../io/sql/table.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { OverloadedError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
+import { checkName } from '../../../engines/sql/table.ts';
 import { SortedPages } from '../../../replication/state/collections/sorted-pages.ts';
 import { byPosition, matchesFilter, takePage } from './browse.ts';
 import {

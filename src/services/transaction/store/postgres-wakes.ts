@@ -2,10 +2,10 @@
  * Carries wakes between coordinators over PostgreSQL's LISTEN/NOTIFY. A wake is a notification that a transaction has
  * changed or ended, so that a coordinator need not wait for its next poll.
  */
-import type { Database } from '../../../io/sql/database.ts';
-import { listenerOf, type Listen } from '../../../io/sql/listen.ts';
-import { poolOf, poolStateOf } from '../../../io/sql/pools.ts';
-import { WakeNotifier } from '../../../io/sql/wake-notifier.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { listenerOf, type Listen } from '../../../engines/sql/listen.ts';
+import { poolOf, poolStateOf } from '../../../engines/sql/pools.ts';
+import { WakeNotifier } from '../../../engines/sql/wake-notifier.ts';
 import type { TransactionStore } from './store.ts';
 import { setWakeChannel, type WakeChannel } from './wakes.ts';
 

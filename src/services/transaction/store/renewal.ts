@@ -2,13 +2,13 @@
  * Renews the leases that a coordinator holds on rows of the SQL transaction table. A lease lasts until the row's `due`
  * time.
  */
-import { withTimeout } from '../../../base/waiting/index.ts';
-import { markAsMaintenance } from '../../../io/client/engine-calls.ts';
-import type { Database, SqlDialect } from '../../../io/sql/database.ts';
-import { knownPoolOf } from '../../../io/sql/pools.ts';
-import type { Query } from '../../../io/sql/query.ts';
-import { scopeToCall } from '../../../io/sql/pool-share.ts';
-import { statement } from '../../../io/sql/statement.ts';
+import { withTimeout } from '../../../core/waiting/index.ts';
+import { markAsMaintenance } from '../../../engines/client/engine-calls.ts';
+import type { Database, SqlDialect } from '../../../engines/sql/database.ts';
+import { scopeToCall } from '../../../engines/sql/pool-share.ts';
+import { knownPoolOf } from '../../../engines/sql/pools.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { statement } from '../../../engines/sql/statement.ts';
 import { NOW } from './bulk-writes.ts';
 import { SharedWrites } from './shared-writes.ts';
 

@@ -1,7 +1,7 @@
 /** Implements `TransactionStore` on a replicated state. */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { checkName } from '../../../io/sql/table.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { checkName } from '../../../engines/sql/table.ts';
 import type { Calls } from '../../../replication/state/define.ts';
 import type { transactionState } from './state.ts';
 import {

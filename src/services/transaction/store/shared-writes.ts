@@ -1,8 +1,8 @@
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { localBounds, toCommitError, type Database } from '../../../io/sql/database.ts';
-import { classifySqlError } from '../../../io/sql/errors.ts';
-import type { Query } from '../../../io/sql/query.ts';
-import { Batch } from '../../../base/waiting/batch.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { Batch } from '../../../core/waiting/batch.ts';
+import { localBounds, toCommitError, type Database } from '../../../engines/sql/database.ts';
+import { classifySqlError } from '../../../engines/sql/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 
 /** A kind of write. Its functions may be retried. */
 export interface WriteKind<Item, Result> {

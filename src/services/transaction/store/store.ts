@@ -1,7 +1,7 @@
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import type { Query } from '../../../io/sql/query.ts';
-import { checkName } from '../../../io/sql/table.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { checkName } from '../../../engines/sql/table.ts';
 
 /**
  * The state of a transaction. `open`: nothing is decided. `committing`, `aborting`: the decision is final and is being

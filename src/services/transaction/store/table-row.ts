@@ -1,4 +1,4 @@
-import type { Row } from '../../../io/sql/query.ts';
+import type { Row } from '../../../engines/sql/query.ts';
 import type { TransactionRecord, TransactionState } from './store.ts';
 
 /** Converts a row of a `TransactionTable`, which was selected with the database's time as `now_ms`. */

@@ -1,11 +1,11 @@
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { classifySqlError } from '../../../io/sql/errors.ts';
-import type { Listen } from '../../../io/sql/listen.ts';
-import { changedRows, type Query, type Row } from '../../../io/sql/query.ts';
-import { scopeToCall } from '../../../io/sql/pool-share.ts';
-import { statement } from '../../../io/sql/statement.ts';
-import { checkName, inAppSchema, SqlTable, readTableOption } from '../../../io/sql/table.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { classifySqlError } from '../../../engines/sql/errors.ts';
+import type { Listen } from '../../../engines/sql/listen.ts';
+import { scopeToCall } from '../../../engines/sql/pool-share.ts';
+import { changedRows, type Query, type Row } from '../../../engines/sql/query.ts';
+import { statement } from '../../../engines/sql/statement.ts';
+import { checkName, inAppSchema, SqlTable, readTableOption } from '../../../engines/sql/table.ts';
 import { selectsEnded } from './browse.ts';
 import {
   assignments,

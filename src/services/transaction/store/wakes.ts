@@ -2,9 +2,9 @@
  * A wake is a notification between the coordinators of a store that a transaction has changed or ended. It lets the
  * receiver act before its next poll. Wakes may be lost or duplicated, so the receiver always reads the store.
  */
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { INTERNALS } from '../../../base/core/copies.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { INTERNALS } from '../../../core/copies.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
 import { hasEnded, type TransactionChange, type TransactionStore } from './store.ts';
 
 /**

@@ -2,10 +2,10 @@
  * Decides when an XA branch may take a connection from the pool, so that branches which wait for row locks cannot
  * starve the transaction that holds those locks.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { knownPoolOf, poolOf, poolStateOf } from '../../../io/sql/pools.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../core/waiting/index.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { knownPoolOf, poolOf, poolStateOf } from '../../../engines/sql/pools.ts';
 import type { BranchContext } from '../branch.ts';
 import type { BranchBounds } from './pinned-connections.ts';
 

@@ -1,17 +1,17 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { asOneCall } from '../../../base/core/outcome.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import type { Query } from '../../../io/sql/query.ts';
-import { OWN_SCHEMA, readLimitOption, storableReason } from '../../../io/sql/table.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { asOneCall } from '../../../core/outcome.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import type { Query } from '../../../engines/sql/query.ts';
+import { OWN_SCHEMA, readLimitOption, storableReason } from '../../../engines/sql/table.ts';
 import { asBuiltIn, type Branch, type BranchContext, type BranchWork } from '../branch.ts';
 import { readDecision, type DecisionStore } from '../decision.ts';
 import { BranchFence } from '../fence.ts';
 import { endBranch, nameOf, runFenced } from '../finish.ts';
 import { Admission } from './admission.ts';
 import type { BranchId, PreparedBranch, XaEngine } from './engine.ts';
-import { PinnedConnections } from './pinned-connections.ts';
 import { mysqlXa } from './mysql.ts';
+import { PinnedConnections } from './pinned-connections.ts';
 import { postgresXa } from './postgres.ts';
 
 /** Options of {@link XaBranches}. */

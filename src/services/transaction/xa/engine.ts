@@ -2,9 +2,9 @@
  * The interface to a database's two-phase commit (XA), with the helpers that its PostgreSQL and MySQL implementations
  * share.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import type { BranchBounds } from './pinned-connections.ts';
 
 /** A setting of PostgreSQL that is `on` in a transaction that will be prepared. */

@@ -2,13 +2,13 @@
  * Prepared transaction branches on MariaDB and MySQL, using their `XA` statements. Each branch also inserts a row into
  * the fence table, which reveals its age and whether it has committed.
  */
-import { crc32 } from '../../../base/core/crc32.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { causesOf } from '../../../base/core/reason.ts';
-import { decoder, encoder } from '../../../base/core/utf8.ts';
-import { withAutocommit } from '../../../io/sql/autocommit.ts';
-import { fullReasonOf, preparedFaultOf } from '../../../io/sql/errors.ts';
-import type { Query, Row } from '../../../io/sql/query.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { causesOf } from '../../../core/reason.ts';
+import { decoder, encoder } from '../../../core/utf8.ts';
+import { withAutocommit } from '../../../engines/sql/autocommit.ts';
+import { fullReasonOf, preparedFaultOf } from '../../../engines/sql/errors.ts';
+import type { Query, Row } from '../../../engines/sql/query.ts';
 import { lockTimeoutSql } from '../finish.ts';
 import {
   alreadyPreparedError,

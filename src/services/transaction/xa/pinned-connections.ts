@@ -2,10 +2,10 @@
  * Lets a prepared XA branch on MariaDB or MySQL keep its connection for a short time, so that it can usually be
  * committed on that same connection.
  */
-import { onDeadline, sleepInBackground, holdProcessUntil } from '../../../base/waiting/index.ts';
-import type { Database, TransactionBounds } from '../../../io/sql/database.ts';
-import { poolStateOf } from '../../../io/sql/pools.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { onDeadline, sleepInBackground, holdProcessUntil } from '../../../core/waiting/index.ts';
+import type { Database, TransactionBounds } from '../../../engines/sql/database.ts';
+import { poolStateOf } from '../../../engines/sql/pools.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 
 /**
  * How long a connection stays pinned to its prepared branch. Meanwhile no other connection can end the branch, and

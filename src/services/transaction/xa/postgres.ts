@@ -2,11 +2,11 @@
  * Prepared transaction branches on PostgreSQL, using `PREPARE TRANSACTION`. Each is named
  * `quorate:COORDINATOR:TRANSACTION:BRANCH`, so that recovery can find it.
  */
-import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import type { TransactionBounds } from '../../../io/sql/database.ts';
-import { preparedFaultOf } from '../../../io/sql/errors.ts';
-import { commandOf, type Row } from '../../../io/sql/query.ts';
-import { statement } from '../../../io/sql/statement.ts';
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../core/errors.ts';
+import type { TransactionBounds } from '../../../engines/sql/database.ts';
+import { preparedFaultOf } from '../../../engines/sql/errors.ts';
+import { commandOf, type Row } from '../../../engines/sql/query.ts';
+import { statement } from '../../../engines/sql/statement.ts';
 import {
   alreadyPreparedError,
   decode,

@@ -1,4 +1,4 @@
-import { borrowConnections } from '../../../io/sql/table-access.ts';
+import { borrowConnections } from '../../../engines/sql/table-access.ts';
 import type { Jobs } from '../../../services/jobs/jobs.ts';
 import { connectJobs } from '../../../services/jobs/node/member.ts';
 import { connectRedisJobs } from '../../../services/jobs/redis/connect.ts';

@@ -1,4 +1,4 @@
-import { systemClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../core/system.ts';
 import { MAX_BATCH } from '../../../services/jobs/engine.ts';
 import type { Jobs } from '../../../services/jobs/jobs.ts';
 import {

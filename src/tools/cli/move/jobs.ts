@@ -2,10 +2,10 @@
  * Implements `quorate jobs move`, which moves queues from one engine to another. The messages below tell the operator
  * why a job was left behind, or what else needs attention.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { systemRandomId } from '../../../base/core/system.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { systemRandomId } from '../../../core/system.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import {
   MAX_BATCH,
   type JobEngine,

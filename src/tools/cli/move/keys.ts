@@ -1,6 +1,6 @@
 /** Implements `quorate kv copy`, which copies keys from one store to another. */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { systemRandomId } from '../../../base/core/system.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { systemRandomId } from '../../../core/system.ts';
 import { engineOf } from '../../../services/coordination/create-store.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
 import { parseCounter, skipAfterRestore } from '../../../services/coordination/recipes/id-blocks.ts';

@@ -1,5 +1,5 @@
 /** The report that `quorate kv copy` and `quorate jobs move` print, and the errors that they share. */
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { createPrinter, usageError, type Streams } from '../shell.ts';
 import { escapeControls } from '../terminal.ts';
 

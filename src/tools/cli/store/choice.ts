@@ -1,4 +1,4 @@
-import { checkNodeId } from '../../../base/core/node-id.ts';
+import { checkNodeId } from '../../../core/node-id.ts';
 import { quoteArg, usageError, type parseOptions } from '../shell.ts';
 
 /** The options shared by all commands that use a store. */

@@ -2,9 +2,9 @@
  * Runs the `quorate cluster` commands that operate on a running cluster: status, add, remove, transfer, promote and
  * backup.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { seeRecoveryGuide } from '../../../replication/log/log-errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { systemClock } from '../../../core/system.ts';
+import { seeRecoveryGuide } from '../../../host/log/log-errors.ts';
 import { describeCapacity, percentOf, type Capacity } from '../../../replication/state/capacity.ts';
 import type { ClusterStatus, MemberStatus } from '../../../replication/state/cluster/status.ts';
 import { every } from '../../../replication/state/every.ts';

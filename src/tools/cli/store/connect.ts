@@ -3,7 +3,7 @@
  * ZooKeeper, NATS, PostgreSQL or Redis.
  */
 import { readFile } from 'node:fs/promises';
-import { readText } from '../../../base/core/text.ts';
+import { readText } from '../../../core/text.ts';
 import { resolveClusterTls } from '../../../services/app/node/cluster.ts';
 import { driverUrl, readStoreUrl, shownScheme, type StoreUrl } from '../../../services/app/node/url.ts';
 import { connectConsul } from '../../../services/coordination/consul/connect.ts';

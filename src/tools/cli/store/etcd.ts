@@ -1,4 +1,4 @@
-import { readTextFile } from '../../../base/config/node/text-file.ts';
+import { readTextFile } from '../../../core/node/text-file.ts';
 import { TlsReloader } from '../../../replication/state/node/tls-files.ts';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.ts';
 import type { GatewayOptions } from '../../../services/coordination/etcd-gateway/request-guard.ts';

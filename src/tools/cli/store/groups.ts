@@ -2,11 +2,11 @@
  * Finds the replication group that a command should talk to. Cluster members can run several groups, each of which
  * hosts one part: a store, jobs, streams, a replicated state or a whole app.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import type { Transport } from '../../../base/core/transport.ts';
-import { sleep } from '../../../base/waiting/index.ts';
-import { ChannelRequests } from '../../../io/requests/request.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { systemClock } from '../../../core/system.ts';
+import type { Transport } from '../../../core/transport.ts';
+import { sleep } from '../../../core/waiting/index.ts';
+import { ChannelRequests } from '../../../host/requests/request.ts';
 import { describeGroup, GROUPS_CHANNEL, isPartGroup } from '../../../replication/state/cluster/groups.ts';
 import type { Part, PartGroup } from '../../../replication/state/cluster/groups.ts';
 import { openClientTransport } from '../../../replication/state/node/connect.ts';

@@ -2,11 +2,11 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { constants, hostname } from 'node:os';
-import { meaningOf } from '../../../base/core/error-meaning.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { onAbort, waitAtMost, withAnySignal, withTimeout } from '../../../base/waiting/index.ts';
+import { meaningOf } from '../../../core/error-meaning.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { systemClock } from '../../../core/system.ts';
+import { onAbort, waitAtMost, withAnySignal, withTimeout } from '../../../core/waiting/index.ts';
 import type { Grant } from '../../../services/coordination/recipes/grant.ts';
 import { Mutex } from '../../../services/coordination/recipes/mutex.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';

@@ -2,13 +2,12 @@
  * Implements `quorate cluster start`: runs a cluster member, with an optional status page and etcd gateway, and logs
  * its role changes and problems.
  */
-import { readTextFile } from '../../../base/config/node/text-file.ts';
-import { parseAddress } from '../../../base/core/address.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { unlessAborted } from '../../../base/waiting/index.ts';
-import type { FileJournal } from '../../../io/storage/file/file-journal.ts';
-import { seeRecoveryGuide } from '../../../replication/log/log-errors.ts';
-import type { MemberProblem } from '../../../replication/log/problems.ts';
+import { parseAddress } from '../../../core/address.ts';
+import { readTextFile } from '../../../core/node/text-file.ts';
+import { systemClock } from '../../../core/system.ts';
+import { unlessAborted } from '../../../core/waiting/index.ts';
+import { seeRecoveryGuide } from '../../../host/log/log-errors.ts';
+import type { MemberProblem } from '../../../host/log/problems.ts';
 import { every } from '../../../replication/state/every.ts';
 import type { RunningApp } from '../../../services/app/app.ts';
 import { GROUP as APP } from '../../../services/app/embedded/state.ts';
@@ -19,6 +18,7 @@ import { GROUP as JOBS, type MemberJobs } from '../../../services/jobs/embedded/
 import { openJobs } from '../../../services/jobs/node/member.ts';
 import { GROUP as STREAMS, type MemberStreams } from '../../../services/stream/embedded/replica.ts';
 import { openStreams } from '../../../services/stream/node/member.ts';
+import type { FileJournal } from '../../../storage/file/file-journal.ts';
 import { openInspection, type OpenInspection, type OpenInspectionOptions } from '../../inspect/node/open.ts';
 import { capacityMetrics } from '../../metrics/collectors/capacity.ts';
 import { jobMetrics } from '../../metrics/collectors/jobs.ts';

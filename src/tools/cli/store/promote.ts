@@ -1,7 +1,7 @@
 /** Implements `quorate cluster promote`, for clusters that use Raft, Zab or primary-backup replication. */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { retryTemporary, withTimeout } from '../../../base/waiting/index.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { systemClock } from '../../../core/system.ts';
+import { retryTemporary, withTimeout } from '../../../core/waiting/index.ts';
 import type { ClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { ClusterRequest } from '../../../replication/state/cluster/service.ts';
 import type { MemberStatus } from '../../../replication/state/cluster/status.ts';

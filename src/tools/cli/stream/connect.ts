@@ -1,4 +1,4 @@
-import { borrowConnections } from '../../../io/sql/table-access.ts';
+import { borrowConnections } from '../../../engines/sql/table-access.ts';
 import { connectNatsStreams } from '../../../services/stream/nats/connect.ts';
 import { connectStreams } from '../../../services/stream/node/member.ts';
 import { connectRedisStreams } from '../../../services/stream/redis/connect.ts';

@@ -1,6 +1,6 @@
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { retryTemporary, withTimeout } from '../../../base/waiting/index.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { systemClock } from '../../../core/system.ts';
+import { retryTemporary, withTimeout } from '../../../core/waiting/index.ts';
 import { BACK_OFF } from '../../../services/engine-client/link.ts';
 import { countBetween } from '../../../services/stream/count.ts';
 import type { From } from '../../../services/stream/log.ts';

@@ -1,4 +1,4 @@
-import { checkNumber } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../core/options.ts';
 import { toPosition, type Position } from '../../../services/stream/position.ts';
 import type { StreamRecord } from '../../../services/stream/record.ts';
 import type { Stream, StreamStatus } from '../../../services/stream/stream.ts';

@@ -1,11 +1,11 @@
 import { dirname, resolve } from 'node:path';
-import { parseJson } from '../../../base/config/node/json.ts';
-import { LineError } from '../../../base/config/node/lines.ts';
-import { readTextFile } from '../../../base/config/node/text-file.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { suggestName } from '../../../base/core/spelling.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { readTextFile } from '../../../core/node/text-file.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { suggestName } from '../../../core/spelling.ts';
+import { parseJson } from '../../../services/config/node/json.ts';
+import { LineError } from '../../../services/config/node/lines.ts';
 import {
   AGENT_KEYS,
   invalidSecret,
@@ -14,8 +14,8 @@ import {
   type AgentOptions,
   type ProgramOptions,
 } from '../../supervisor/agent/options.ts';
-import { WAITS_KEYS } from '../../supervisor/restarts/restart-backoff.ts';
 import { GIVE_UP_KEYS } from '../../supervisor/restarts/intensity.ts';
+import { WAITS_KEYS } from '../../supervisor/restarts/restart-backoff.ts';
 import { ROLLOUT_KEYS } from '../../supervisor/rollout/rollout.ts';
 import { checkFleet, type FleetChoice } from './fleet.ts';
 import { commandGate } from './gate.ts';

@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptions, checkRecord } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptions, checkRecord } from '../../../core/options.ts';
 import { connectStore } from '../../../services/coordination/node/member.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';
 import { invalidSecret, checkRedacted, type AgentOptions } from '../../supervisor/agent/options.ts';

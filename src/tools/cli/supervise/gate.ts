@@ -4,8 +4,8 @@
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkList } from '../../../core/options.ts';
 import { checkRedacted } from '../../supervisor/agent/options.ts';
 import type { Gate } from '../../supervisor/rollout/upgrades.ts';
 import { createExitHook } from '../../supervisor/run/exit-hook.ts';

@@ -3,12 +3,12 @@
  * which upgrades the programs of one agent or of a fleet of agents.
  */
 import { execFile } from 'node:child_process';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { processWarner } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { sleep, sleepInBackground } from '../../../base/waiting/index.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { processWarner } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
+import { sleep, sleepInBackground } from '../../../core/waiting/index.ts';
 import { AgentClient, type FoundStatus } from '../../supervisor/agent/agent-client.ts';
 import { openAgent, type Agent } from '../../supervisor/agent/agent.ts';
 import { changeText } from '../../supervisor/agent/events.ts';

@@ -1,10 +1,10 @@
 /** Opens a database for a CLI command, without creating the database or any tables. */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { withTimeout } from '../../../base/waiting/index.ts';
-import { hasTable } from '../../../io/sql/create.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import { locate } from '../../../io/sql/locate.ts';
-import type { Query } from '../../../io/sql/query.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { withTimeout } from '../../../core/waiting/index.ts';
+import { hasTable } from '../../../engines/sql/create.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import { locate } from '../../../engines/sql/locate.ts';
+import type { Query } from '../../../engines/sql/query.ts';
 import { openPool, type OpenedDatabase, type PoolSettings } from '../../../services/app/node/databases.ts';
 import { usageError } from '../shell.ts';
 

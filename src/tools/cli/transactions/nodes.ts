@@ -3,10 +3,10 @@
  * transactions, or commits or aborts an in-doubt transaction by hand (the `end` command).
  */
 import { hostname, userInfo } from 'node:os';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { openTcpTransport } from '../../../io/transport/tcp.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
 import { CommitOperator, MAX_SHOWN, type CommitNodeReport } from '../../../services/transaction/commit/operator.ts';
+import { openTcpTransport } from '../../../transport/tcp.ts';
 import { loadSecret } from '../store/connect.ts';
 import { table } from '../text.ts';
 import type { NodeCommand } from './arguments.ts';

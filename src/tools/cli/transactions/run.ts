@@ -1,7 +1,7 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { locateTable } from '../../../io/sql/format.ts';
-import { qualifierIn } from '../../../io/sql/locate.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { systemClock } from '../../../core/system.ts';
+import { locateTable } from '../../../engines/sql/format.ts';
+import { qualifierIn } from '../../../engines/sql/locate.ts';
 import { connect } from '../../../replication/state/node/connect.ts';
 import type { ConnectStoreOptions } from '../../../services/coordination/node/member.ts';
 import { listStuckFirst, TransactionOperator } from '../../../services/transaction/coordinator/operator.ts';

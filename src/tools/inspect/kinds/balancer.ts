@@ -1,5 +1,5 @@
 /** Status page support for load balancers: shows their servers, and provides the operator commands that change them. */
-import type { Balancer } from '../../../traffic/balancer/balancer.ts';
+import type { Balancer } from '../../../balancer/balancer.ts';
 import type { ServerStatus } from '../../../traffic/http/server.ts';
 import type { Part, PartArgument } from '../part.ts';
 import { hasMethods, type Kind } from './kind.ts';

@@ -2,7 +2,7 @@
  * Status page support for locks, elections and service discovery, which it reads from their keys in a coordination
  * store.
  */
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';
 import type { Part } from '../part.ts';

@@ -1,7 +1,7 @@
 /**
  * Turns the events of a node, such as a Raft or gossip node, into entries of the status page's event log (`PartEvent`).
  */
-import { reasonOf } from '../../../base/core/reason.ts';
+import { reasonOf } from '../../../core/reason.ts';
 import type { Part, PartEvent } from '../part.ts';
 
 /** The event emitter methods that the inspection needs from a node. */

@@ -2,9 +2,9 @@
  * Reads and caches the counts of a job, stream or transaction engine for the status page, so that viewing the page
  * cannot overload a slow engine. Also derives a verdict from the counts: a health level and a short summary.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { waitAtMost, withTimeout } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { waitAtMost, withTimeout } from '../../../core/waiting/index.ts';
 import type { Verdict } from '../part.ts';
 
 /**

@@ -1,7 +1,7 @@
 /**
  * Status page support for job queues: their counts, problems, jobs and schedules, and the operator commands for them.
  */
-import type { Clock } from '../../../base/core/clock.ts';
+import type { Clock } from '../../../core/clock.ts';
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import type { JobState } from '../../../services/jobs/engine.ts';
 import type { Jobs } from '../../../services/jobs/jobs.ts';
@@ -28,8 +28,8 @@ import type { ScheduleInfo } from '../../../services/jobs/schedules/record.ts';
 import type { JobInfo } from '../../../services/jobs/values.ts';
 import type { CommandArguments, Part, PartArgument, PartCommand } from '../part.ts';
 import { toJobRow } from '../views/jobs.ts';
-import { hasMethods } from './kind.ts';
 import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.ts';
+import { hasMethods } from './kind.ts';
 
 /** The maximum number of queues shown, and of jobs per state across all queues. */
 const MAX_SHOWN = 50;

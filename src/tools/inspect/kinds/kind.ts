@@ -2,7 +2,7 @@
  * The interface through which the status page supports each kind of component ("part"), such as a replicated log or a
  * consumer.
  */
-import type { Clock } from '../../../base/core/clock.ts';
+import type { Clock } from '../../../core/clock.ts';
 import type { Part } from '../part.ts';
 import type { Json } from '../to-json.ts';
 import type { Views } from '../views/view.ts';

@@ -1,16 +1,16 @@
 /** Status page support for a node of a replicated log: its health checks, events and operator commands. */
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Transport } from '../../../base/core/transport.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../../../replication/log/replicated-log.ts';
-import type { MembershipManager } from '../../../replication/log/membership-manager.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Transport } from '../../../core/transport.ts';
+import { VERSION } from '../../../core/version.ts';
+import type { MembershipManager } from '../../../host/log/membership-manager.ts';
+import type { MembershipChange, ReplicatedLog, ReplicatedLogStatus } from '../../../host/log/replicated-log.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.ts';
 import { AbsenceTracker } from '../absence-tracker.ts';
 import type { CommandArguments, PartArgument, PartChecks, PartCommand, PartEvent } from '../part.ts';
 import { toJson } from '../to-json.ts';
-import { VERSION } from '../../../base/core/version.ts';
 import {
   createEventSource,
   createFailureSource,

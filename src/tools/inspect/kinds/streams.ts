@@ -1,8 +1,8 @@
 /**
  * Status page support for streams, consumer groups, consumers and shards: their status, warnings and operator commands.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { Shards } from '../../../services/shards/shards.ts';
 import type { Consumer } from '../../../services/stream/groups/consumer.ts';
 import type { DeadLetter } from '../../../services/stream/groups/dead-letters.ts';
@@ -20,8 +20,8 @@ import type { Stream } from '../../../services/stream/stream.ts';
 import type { Streams } from '../../../services/stream/streams.ts';
 import type { Part, PartArgument, PartCommand, Verdict } from '../part.ts';
 import { parseFrom } from '../stream-position.ts';
-import { hasMethods, type Kind } from './kind.ts';
 import { truncate, formatWarning, EngineReader, type EngineView } from './engine-reader.ts';
+import { hasMethods, type Kind } from './kind.ts';
 
 /** The maximum number of streams, of groups and of dead letters shown in total. */
 const MAX_SHOWN = 50;

@@ -1,14 +1,14 @@
 /** Status page support for saga coordinators and two-phase commit nodes. */
-import type { Clock } from '../../../base/core/clock.ts';
-import { INTERNALS } from '../../../base/core/copies.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { INTERNALS } from '../../../core/copies.ts';
 import type { CommitNode } from '../../../services/transaction/commit/node.ts';
 import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.ts';
 import { listStuckFirst } from '../../../services/transaction/coordinator/operator.ts';
 import type { TransactionCount } from '../../../services/transaction/store/store.ts';
 import type { Part, PartArgument } from '../part.ts';
 import { toTransactionRow, transactionViews, type TransactionRow } from '../views/transactions.ts';
-import { hasMethods, liveUnlessFailed, type Kind } from './kind.ts';
 import { formatWarning, EngineReader, type EngineView } from './engine-reader.ts';
+import { hasMethods, liveUnlessFailed, type Kind } from './kind.ts';
 
 /** How many stuck transactions are shown, and how many of the oldest. */
 const MAX_SHOWN = 20;

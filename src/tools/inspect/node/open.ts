@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { formatAddress, isLoopback } from '../../../base/core/address.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { Lifetime } from '../../../base/waiting/lifetime.ts';
+import { formatAddress, isLoopback } from '../../../core/address.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { Lifetime } from '../../../core/waiting/lifetime.ts';
 import { fetchListener } from '../../../traffic/http/node/fetch-listener.ts';
 import { expandApps, type Inspected } from '../app.ts';
 import { inspectParts } from '../inspect.ts';

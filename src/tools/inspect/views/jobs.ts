@@ -2,7 +2,7 @@
  * Supplies the data for the status page's job views: the list of jobs in a state, one job's details, and search by id
  * or key.
  */
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import { checkLabel } from '../../../services/engine-client/strings.ts';
 import { MAX_BATCH, type JobPage } from '../../../services/jobs/engine.ts';

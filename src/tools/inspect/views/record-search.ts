@@ -2,8 +2,8 @@
  * Finds the records that a consumer group has not finished: those that it is stuck on, its dead letters, and those
  * after its position. Streams have no index of ids or keys, so the scans are bounded, and say what they left out.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { nullOnError } from '../../../io/client/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { nullOnError } from '../../../engines/client/errors.ts';
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import { decodeDeadLetter, type DeadLetter } from '../../../services/stream/groups/dead-letters.ts';
 import type { Group, GroupStatus, StuckRecord } from '../../../services/stream/groups/group.ts';

@@ -2,7 +2,7 @@
  * Supplies the data for the status page's stream views: a consumer group with the records that it is stuck on, and its
  * dead letters.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import type { DeadLetter } from '../../../services/stream/groups/dead-letters.ts';
 import type { Group, GroupStatus, StuckRecord } from '../../../services/stream/groups/group.ts';

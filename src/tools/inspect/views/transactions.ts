@@ -2,8 +2,8 @@
  * The saga views of the status page: a list of transactions by state, a single transaction with its timeline, and a
  * search by id.
  */
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
 import { countInBatches } from '../../../services/engine-client/operate.ts';
 import { History } from '../../../services/transaction/coordinator/history.ts';
 import { toOperatorView } from '../../../services/transaction/coordinator/operator.ts';

@@ -2,9 +2,9 @@
  * Shared code for the views of the status page. A view is a list, detail page or search result of one component (a
  * "part"), and is read on demand at `/views/PART/VIEW`.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, OverloadedError, QuorateError } from '../../../base/core/errors.ts';
-import { withTimeout } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError, OverloadedError, QuorateError } from '../../../core/errors.ts';
+import { withTimeout } from '../../../core/waiting/index.ts';
 import { truncate } from '../kinds/engine-reader.ts';
 import type { ShownPayloads } from '../options.ts';
 

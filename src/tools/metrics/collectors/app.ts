@@ -3,9 +3,9 @@
  * listed again at each scrape: `workOf` lists the running workers and consumers, and the field `measured` of each is
  * the object to collect metrics from.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { workOf, type MetricsTarget } from '../../../base/waiting/work.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { workOf, type MetricsTarget } from '../../../core/waiting/work.ts';
 import type { App } from '../../../services/app/app.ts';
 import { partsOf, type AppParts } from '../../../services/app/create-app.ts';
 import type { StoreMember } from '../../../services/coordination/embedded/replica.ts';

@@ -1,6 +1,6 @@
-import type { Balancer } from '../../../traffic/balancer/balancer.ts';
-import { collector, type Collector } from '../metrics.ts';
+import type { Balancer } from '../../../balancer/balancer.ts';
 import { gauge, type MetricRow } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
 
 /** The data that the collector reads from a balancer at each scrape. A field is `null` if the balancer lacks it. */
 export interface BalancerReading {

@@ -1,9 +1,9 @@
-import { DURATIONS_MS } from '../../../base/core/durations.ts';
-import type { HistogramStatus } from '../../../base/core/histogram.ts';
+import { DURATIONS_MS } from '../../../core/durations.ts';
+import type { HistogramStatus } from '../../../core/histogram.ts';
 import type { ServerStatus } from '../../../traffic/http/server.ts';
 import type { MethodMetrics } from '../../../traffic/rpc/middleware/metrics.ts';
-import { collector, type Collector } from '../metrics.ts';
 import { counter, gauge, histogram, type MetricRow } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
 
 /** The upper bounds of the call duration histogram. A method's `within` holds the cumulative count for each bound. */
 const BUCKET_BOUNDS_SECONDS = DURATIONS_MS.map((ms) => ms / 1000);

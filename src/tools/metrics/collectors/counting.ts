@@ -1,11 +1,11 @@
 /** Background polling for metrics that need a query to a storage engine, such as the number of jobs in each queue. */
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { checkSignal, sleepInBackground, withTimeout } from '../../../base/waiting/index.ts';
-import { outsideTrace } from '../../../io/requests/traced.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { type ReportOptions, Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
+import { checkSignal, sleepInBackground, withTimeout } from '../../../core/waiting/index.ts';
+import { outsideTrace } from '../../../host/requests/traced.ts';
 import { gauge, type Metric } from '../metric.ts';
 
 /** Options of `appMetrics`, `jobMetrics` and `streamMetrics`. `onError` and `log` get the reason when a count fails. */

@@ -1,7 +1,7 @@
-import type { HeartbeatsStatus } from '../../../traffic/detector/heartbeats/heartbeats.ts';
-import type { HeartbeatPeer } from '../../../traffic/detector/heartbeats/peer.ts';
-import { collector, type Collector } from '../metrics.ts';
+import type { HeartbeatsStatus } from '../../../detector/heartbeats/heartbeats.ts';
+import type { HeartbeatPeer } from '../../../detector/heartbeats/peer.ts';
 import { counter, gauge } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
 
 /** The data that the collector reads from `Heartbeats` at each scrape. */
 export interface HeartbeatsReading {

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import { gauge } from '../metric.ts';
 import { collector, type Collector } from '../metrics.ts';
 

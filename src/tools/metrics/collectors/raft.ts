@@ -2,16 +2,16 @@
  * Metric collectors for a member of a replicated log (Raft, Multi-Paxos, Zab or primary-backup), its client sessions
  * and its store.
  */
-import type { LogNode } from '../../../replication/log/replicated-log.ts';
-import type { HistogramStatus } from '../../../base/core/histogram.ts';
-import type { PeerStatus, Transport } from '../../../base/core/transport.ts';
-import type { LeaderLogStatus } from '../../../replication/consensus/leader-log/node/status.ts';
-import type { MultiPaxosNodeStatus } from '../../../replication/paxos/multi-paxos/node-status.ts';
-import type { RaftNodeStatus } from '../../../replication/raft/node.ts';
-import type { SessionMachineStatus } from '../../../replication/sessions/with-sessions.ts';
+import type { HistogramStatus } from '../../../core/histogram.ts';
+import type { PeerStatus, Transport } from '../../../core/transport.ts';
+import type { LogNode } from '../../../host/log/replicated-log.ts';
+import type { SessionMachineStatus } from '../../../host/sessions/with-sessions.ts';
+import type { MultiPaxosNodeStatus } from '../../../paxos/multi-paxos/node-status.ts';
+import type { LeaderLogStatus } from '../../../raft/leader-log/node/status.ts';
+import type { RaftNodeStatus } from '../../../raft/node.ts';
 import type { StoreContents } from '../../../services/coordination/embedded/service.ts';
-import { collector, type Collector } from '../metrics.ts';
 import { counter, gauge, histogram, type Metric } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
 import { peerMetrics } from './transport.ts';
 
 /** A `RaftNode` or a `MultiPaxosNode`. */

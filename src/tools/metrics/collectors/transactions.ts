@@ -1,4 +1,4 @@
-import { ClosedError } from '../../../base/core/errors.ts';
+import { ClosedError } from '../../../core/errors.ts';
 import type { Coordinator } from '../../../services/transaction/coordinator/coordinator.ts';
 import type { CoordinatorStatus } from '../../../services/transaction/coordinator/status.ts';
 import type { TransactionCount, TransactionStore } from '../../../services/transaction/store/store.ts';

@@ -1,6 +1,6 @@
-import type { PeerStatus, TransportStatus } from '../../../base/core/transport.ts';
-import { collector, type Collector } from '../metrics.ts';
+import type { PeerStatus, TransportStatus } from '../../../core/transport.ts';
 import { counter, gauge, type Metric, type MetricRow } from '../metric.ts';
+import { collector, type Collector } from '../metrics.ts';
 
 type PeerField = 'connected' | 'sent' | 'sentBytes' | 'dropped' | 'received' | 'receivedBytes' | 'queuedBytes';
 

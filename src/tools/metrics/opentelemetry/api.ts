@@ -2,7 +2,7 @@
  * Structural types and checks for `@opentelemetry/api`. The application passes that package in, so this library does
  * not depend on it.
  */
-import { type LogOptions, Reporter } from '../../../base/core/report.ts';
+import { type LogOptions, Reporter } from '../../../core/report.ts';
 
 /** Attributes of OpenTelemetry. */
 export type Attributes = Readonly<Record<string, string | number>>;

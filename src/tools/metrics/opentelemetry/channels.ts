@@ -2,16 +2,16 @@
  * Creates OpenTelemetry spans from the library's diagnostics channels. Each operation publishes a `start` message, and
  * a subscriber may set the message's `around` field to a wrapper, inside which the operation then runs.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { isError, reasonOf } from '../../../base/core/reason.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { isError, reasonOf } from '../../../core/reason.ts';
 import type {
   TracedBackground,
   TracedProposal,
   TracedRequest,
   TracedService,
   TracedWork,
-} from '../../../io/requests/traced.ts';
+} from '../../../host/requests/traced.ts';
 import type { TracedCall } from '../../../replication/state/caller.ts';
 import type { TracedAdd, TracedAttempt } from '../../../services/jobs/traced.ts';
 import type { TracedAppend, TracedHandling } from '../../../services/stream/traced.ts';

@@ -1,4 +1,4 @@
-import { checkOptionKeys } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
 import { seriesOf, type MetricFamily } from '../family.ts';
 import type { Metrics } from '../metrics.ts';
 import { checkOpenTelemetry, type Attributes, type OpenTelemetryApi, type OpenTelemetryOptions } from './api.ts';

@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { isError, reasonOf } from '../../../base/core/reason.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { isError, reasonOf } from '../../../core/reason.ts';
+import { systemClock } from '../../../core/system.ts';
 import {
   recorder,
   whenEnded,

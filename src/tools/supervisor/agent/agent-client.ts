@@ -5,11 +5,11 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { checkSignal, sleep } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { InvalidOptionError, QuorateError, TimeoutError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
+import { checkSignal, sleep } from '../../../core/waiting/index.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { isAlive } from '../run/processes.ts';
 import { checkDirectory } from './options.ts';
 import type { AgentAnswer, AgentRequest } from './requests.ts';

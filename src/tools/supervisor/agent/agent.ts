@@ -1,16 +1,15 @@
 /** The supervisor agent. `Assignments` decides what each program should run, and `Supervision` when to start it. */
 import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { callListeners } from '../../../base/core/call-listener.ts';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError, InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { checkSignal, holdProcess, sleep, Lifetime } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
-import { lock } from './lock.ts';
+import { callListeners } from '../../../core/call-listener.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { ClosedError, InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
+import { checkSignal, holdProcess, sleep, Lifetime } from '../../../core/waiting/index.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { PartCommand } from '../../inspect/part.ts';
 import { Supervision, type Exit } from '../restarts/supervision.ts';
 import type { ChangeMember } from '../rollout/changes.ts';
@@ -20,6 +19,7 @@ import { catchErrors } from './catch-errors.ts';
 import { agentCommands } from './commands.ts';
 import { Downloads } from './downloads.ts';
 import { changeText, exitText, rolloutText, type AgentEvent } from './events.ts';
+import { lock } from './lock.ts';
 import {
   AGENT_PROBLEM,
   checkAgent,

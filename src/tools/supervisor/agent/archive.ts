@@ -6,8 +6,8 @@ import { createHash } from 'node:crypto';
 import { readdir, readlink, realpath, writeFile } from 'node:fs/promises';
 import { isAbsolute, join, relative, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { isErrorOf } from '../../../base/core/realms.ts';
-import { platformFetch } from '../../../io/client/platform-fetch.ts';
+import { isErrorOf } from '../../../core/realms.ts';
+import { platformFetch } from '../../../engines/client/platform-fetch.ts';
 import type { VersionSource } from './source.ts';
 
 const MAX_ARCHIVE_BYTES = 4 * 2 ** 30;

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '../../../base/core/clock.ts';
-import type { Report } from '../../../base/core/report.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Report } from '../../../core/report.ts';
 import {
   Changes,
   confirmChange,

@@ -1,5 +1,5 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { lockDirectory } from '../../../io/storage/file/lock.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { lockDirectory } from '../../../storage/file/lock.ts';
 
 /** Locks an agent's folder, and returns the function that unlocks it. */
 export async function lock(directory: string): Promise<() => Promise<void>> {

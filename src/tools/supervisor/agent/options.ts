@@ -1,5 +1,5 @@
 import { isAbsolute, resolve } from 'node:path';
-import { describeValue, InvalidOptionError } from '../../../base/core/errors.ts';
+import { describeValue, InvalidOptionError } from '../../../core/errors.ts';
 import {
   checkBoolean,
   checkFunction,
@@ -9,10 +9,10 @@ import {
   checkOptions,
   checkRecord,
   pickOptions,
-} from '../../../base/core/options.ts';
-import { resolveOnError, type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { createRestartBackoff, type GrowingWaitsOptions } from '../restarts/restart-backoff.ts';
+} from '../../../core/options.ts';
+import { resolveOnError, type Report, type ReportOptions, Reporter } from '../../../core/report.ts';
 import { checkIntensity, type IntensityOptions } from '../restarts/intensity.ts';
+import { createRestartBackoff, type GrowingWaitsOptions } from '../restarts/restart-backoff.ts';
 import type { RestartKind, RestartStrategy, SupervisionRules } from '../restarts/supervision.ts';
 import { checkRollout, type RolloutOptions } from '../rollout/rollout.ts';
 import type { Gate, UpgradeRules } from '../rollout/upgrades.ts';

@@ -1,6 +1,6 @@
-import { evictOldest } from '../../../base/collections/evict.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
 import type { Agent } from './agent.ts';
 import type { VersionSource } from './source.ts';
 

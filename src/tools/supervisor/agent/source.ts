@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { checkSignal } from '../../../base/waiting/index.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkOptionKeys, checkOptions } from '../../../core/options.ts';
+import { checkSignal } from '../../../core/waiting/index.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { invalidSecret, checkRedacted } from './options.ts';
 
 /** Where agents download a version. */

@@ -5,12 +5,12 @@
 import { createHash } from 'node:crypto';
 import { closeSync, existsSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
-import { withTimeout } from '../../../base/waiting/index.ts';
-import { platformFetch } from '../../../io/client/platform-fetch.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { withTimeout } from '../../../core/waiting/index.ts';
+import { platformFetch } from '../../../engines/client/platform-fetch.ts';
 import { NOTIFY_VARIABLE, parseNotice, type Notice } from '../notify.ts';
 import type { Exit } from '../restarts/supervision.ts';
 import { limitOutput, RunFolders } from '../run/run-folders.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Clock } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
 import type { RolloutMember } from '../rollout/rollout.ts';
 import {
   Upgrades,

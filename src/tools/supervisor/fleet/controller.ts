@@ -3,8 +3,8 @@
  * plan change rolls out new program options from the fleet's plan, which says what runs where. The progress of both is
  * stored in one `FleetRecord`.
  */
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';
 import { changeText } from '../agent/events.ts';
 import { Changes } from '../rollout/changes.ts';

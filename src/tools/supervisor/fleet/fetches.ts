@@ -2,8 +2,8 @@
  * Coordinates version downloads in a fleet. A deploy writes a download request to the store, each host's agent
  * downloads the version and reports the result in `fetched`, and the upgrade starts once all have succeeded.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
 import type { Agent } from '../agent/agent.ts';
 import { targetVersionOf, type Download, type FleetRecord, type FleetView } from './view.ts';
 

@@ -3,10 +3,10 @@
  * run on which hosts), publish this host's status, download missing versions, and campaign for the role of controller,
  * which drives rollouts.
  */
-import { copyData } from '../../../base/core/copy-data.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { type Report, Reporter } from '../../../base/core/report.ts';
-import { backOffMs, sleepInBackground, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
+import { copyData } from '../../../core/copy-data.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { type Report, Reporter } from '../../../core/report.ts';
+import { backOffMs, sleepInBackground, waitAtMost, Lifetime } from '../../../core/waiting/index.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
 import { Election } from '../../../services/coordination/recipes/election.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';

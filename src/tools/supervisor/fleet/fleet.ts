@@ -1,10 +1,10 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { refuseUnknownKeys } from '../../../base/core/unknown-keys.ts';
-import { type Report, type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
-import { checkSignal, sleep, retryTemporary } from '../../../base/waiting/index.ts';
-import { nullOnError } from '../../../io/client/errors.ts';
-import type { CallOptions } from '../../../io/requests/call-options.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../core/options.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../../../core/report.ts';
+import { refuseUnknownKeys } from '../../../core/unknown-keys.ts';
+import { checkSignal, sleep, retryTemporary } from '../../../core/waiting/index.ts';
+import { nullOnError } from '../../../engines/client/errors.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';
 import type { Agent } from '../agent/agent.ts';
 import { PROGRAM_KEYS, checkPrograms, checkVersion, checkProgramEntries, checkRedacted } from '../agent/options.ts';

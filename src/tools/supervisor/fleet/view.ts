@@ -3,8 +3,8 @@
  * consists of the plan, each host's status report, pending downloads, and the rollout state that the elected agent (the
  * controller) maintains.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { tryParseJson } from '../../../base/core/json.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { tryParseJson } from '../../../core/json.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
 import { storedProgramOptions, type ProgramOptions } from '../agent/options.ts';
 import type { VersionSource } from '../agent/source.ts';

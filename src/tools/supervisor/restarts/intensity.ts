@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../core/options.ts';
 
 /** When to stop restarting a program that keeps exiting. */
 export interface IntensityOptions {

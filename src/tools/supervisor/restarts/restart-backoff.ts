@@ -1,4 +1,4 @@
-import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys, checkOptions, defaultUpTo } from '../../../core/options.ts';
 
 /**
  * How long to wait before a program is started again. For the delays of Kubernetes, use

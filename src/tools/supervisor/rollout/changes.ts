@@ -3,8 +3,8 @@
  * number that is treated as a version, so the upgrade logic (`Upgrades`) can drive it and roll it back. A member is one
  * program on one host.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import type { Report } from '../../../base/core/report.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Report } from '../../../core/report.ts';
 import type { ProgramOptions } from '../agent/options.ts';
 import type { RolloutMember } from './rollout.ts';
 import { isInProgress, Upgrades, type RolloutStatus, type UpgradeRules, type VersionRecord } from './upgrades.ts';

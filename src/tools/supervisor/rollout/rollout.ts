@@ -2,9 +2,9 @@
  * The decision logic of a rolling upgrade: a canary first, then batches that keep a majority ready, with automatic
  * rollback. An optional gate, a health check that the user supplies, returns a verdict (`Measure`) on the new version.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import { majoritySize } from '../../../base/quorum/majority.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, checkOptions } from '../../../core/options.ts';
+import { majoritySize } from '../../../quorum/majority.ts';
 
 /** The pace and safety limits of an upgrade. */
 export interface RolloutOptions {

@@ -2,11 +2,11 @@
  * Starts, aborts and drives rolling upgrades, and polls the gate: the user's check that returns a verdict (`Measure`)
  * on the new version. A member is one instance of a program.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { describeValue, QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { withTimeout, Lifetime } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { describeValue, QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import type { Report } from '../../../core/report.ts';
+import { withTimeout, Lifetime } from '../../../core/waiting/index.ts';
 import {
   GATE_WAIT_PREFIX,
   Rollout,

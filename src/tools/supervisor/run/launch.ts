@@ -5,7 +5,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { accessSync, closeSync, constants, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { openOutput } from './output.ts';
 import { isArgumentOfAny, parseStat, readOrEmpty, type ProcessId } from './processes.ts';
 

@@ -1,6 +1,6 @@
 /** Finds, identifies and signals processes through Linux's `/proc`. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
 
 /**
  * Identifies a process uniquely. A pid is not enough because pids are reused, and start times are relative to a boot.

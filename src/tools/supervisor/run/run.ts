@@ -4,14 +4,14 @@
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { Clock } from '../../../base/core/clock.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { exponentialMs, sleep, sleepInBackground } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { exponentialMs, sleep, sleepInBackground } from '../../../core/waiting/index.ts';
 import type { Exit } from '../restarts/supervision.ts';
-import { whileSuspended } from './suspend.ts';
 import { resolveClaim, launch, NOT_CLAIMED, readClaim, RUN_VARIABLE, type Launch } from './launch.ts';
 import { isOutputWriter } from './output.ts';
 import { isAlive, findProcessTree, signalAll, type ProcessId } from './processes.ts';
+import { whileSuspended } from './suspend.ts';
 
 /** The initial interval for polling processes that send no exit event, in milliseconds. */
 const FIRST_POLL_MS = 5;

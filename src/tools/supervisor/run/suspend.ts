@@ -1,5 +1,5 @@
 import { readdirSync } from 'node:fs';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
 import { createExitHook } from './exit-hook.ts';
 import { parseStat, readOrEmpty, type ProcessStat } from './processes.ts';
 

@@ -2,8 +2,8 @@
  * Builds the apps of a simulated test on the simulation's clock, network and random numbers. The `world` is the
  * simulated environment that all processes of the test share.
  */
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { pickOptions } from '../../../base/core/options.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { pickOptions } from '../../../core/options.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import type { RunningApp, AppEngine, AppSettings } from '../../../services/app/app.ts';
 import { createApp } from '../../../services/app/create-app.ts';

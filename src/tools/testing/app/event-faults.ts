@@ -2,9 +2,9 @@
  * Crashes and freezes the processes of a simulated app at fault points: places in the user's code such as the start or
  * end of a handler, a timer or a write. The `world` is the simulated environment that the processes share.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { sleepInBackground } from '../../../base/waiting/index.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { sleepInBackground } from '../../../core/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { RandomFaults, type Fault } from '../state/faults.ts';
 import type { Members } from '../state/members.ts';

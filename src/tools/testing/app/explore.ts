@@ -2,9 +2,9 @@
  * Systematic fault injection. Runs a scenario once to record its fault points, the places in the user's code that a
  * fault can interrupt, and then reruns it with one fault at each.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { checkSignal } from '../../../base/waiting/index.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { checkSignal } from '../../../core/waiting/index.ts';
 import { faultsAt, isCallPhase, type FaultPhase, type PointFault } from './fault-points.ts';
 import { nameOf, ScenarioRunner, type RunResult, type Visit } from './scenario-runner.ts';
 import { onTestTimeout } from './test-timeout.ts';

@@ -1,6 +1,6 @@
 import { isAsyncFunction, isGeneratorFunction, isPromise } from 'node:util/types';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { sleepInBackground } from '../../../base/waiting/index.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { sleepInBackground } from '../../../core/waiting/index.ts';
 import type { FaultPoint } from './fault-points.ts';
 import { processes, type SimulatedProcess } from './process.ts';
 

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { evictOldest } from '../../../base/collections/evict.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Activity } from '../../../base/waiting/simulated.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Activity } from '../../../core/waiting/simulated.ts';
 import { captureStack, type Origin } from './origin.ts';
 import type { SimulatedProcess } from './process.ts';
 

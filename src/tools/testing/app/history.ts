@@ -1,7 +1,7 @@
-import { messagePackCodec } from '../../../base/codec/messagepack.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { crc32 } from '../../../base/core/crc32.ts';
-import { isError } from '../../../base/core/reason.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { messagePackCodec } from '../../../core/codec/messagepack.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { isError } from '../../../core/reason.ts';
 import type { FaultPoints } from './fault-points.ts';
 
 /** The maximum number of events in the log. */

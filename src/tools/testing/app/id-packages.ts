@@ -3,7 +3,7 @@
 // run with the same seed would get different ids.
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { inMicrotask } from '../../../base/core/microtask.ts';
+import { inMicrotask } from '../../../core/microtask.ts';
 import type { Replacements } from './replace.ts';
 
 /**

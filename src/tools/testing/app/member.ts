@@ -2,19 +2,19 @@
  * Starts, crashes, freezes and restarts one member of a simulated app. The `world` is the simulated environment (clock,
  * network and trace) that all members share, and the `program` is the user's code that runs in each.
  */
-import type { App } from '../../../services/app/app.ts';
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, pickOptions } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import type { Transport } from '../../../base/core/transport.ts';
-import { sleepInBackground, unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
-import { MemoryStore } from '../../../io/storage/memory.ts';
-import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkNumber, pickOptions } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import type { Transport } from '../../../core/transport.ts';
+import { sleepInBackground, unlessAborted, waitAtMost } from '../../../core/waiting/index.ts';
+import { RAFT_TUNING_KEYS } from '../../../raft/node-options.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
+import type { App } from '../../../services/app/app.ts';
 import type { RunningApp, AppEngine, AppSettings } from '../../../services/app/app.ts';
 import { openAppReplica } from '../../../services/app/embedded/member.ts';
+import { MemoryStore } from '../../../storage/memory.ts';
 import { SlowJournal } from '../state/disk.ts';
 import type { Member } from '../state/members.ts';
 import { createSimulatedApp, createAppSettings } from './apps.ts';

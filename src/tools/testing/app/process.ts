@@ -3,11 +3,11 @@
  * simulated environment, the `world`.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { evictOldest } from '../../../base/collections/evict.ts';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Channel, Transport } from '../../../base/core/transport.ts';
-import type { SimulatedClock } from '../../../base/waiting/simulated.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Channel, Transport } from '../../../core/transport.ts';
+import type { SimulatedClock } from '../../../core/waiting/simulated.ts';
 import { UNSKIPPED_MS } from './recovery.ts';
 import type { AppWorld } from './world.ts';
 

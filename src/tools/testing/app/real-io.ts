@@ -1,10 +1,10 @@
 import { createHook } from 'node:async_hooks';
 import { Socket } from 'node:net';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { inMicrotask } from '../../../base/core/microtask.ts';
-import { virtualizeImmediate, virtualizeRequest, virtualizeTimeout } from './virtualize.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { inMicrotask } from '../../../core/microtask.ts';
 import { processes, type SimulatedProcess } from './process.ts';
 import type { Replacements } from './replace.ts';
+import { virtualizeImmediate, virtualizeRequest, virtualizeTimeout } from './virtualize.ts';
 
 const USE_A_FAKE = 'pass a fake to your code instead';
 

@@ -2,9 +2,9 @@
  * Computes how long a simulated app needs to recover from an injected fault, from the leases and retries that its
  * components declare. Most of a long recovery is skipped as idle time.
  */
-import { isTemporary } from '../../../base/core/error-meaning.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { causesOf } from '../../../base/core/reason.ts';
+import { isTemporary } from '../../../core/error-meaning.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { causesOf } from '../../../core/reason.ts';
 import type { Timeline } from '../state/timeline.ts';
 import type { SimulatedProcess } from './process.ts';
 

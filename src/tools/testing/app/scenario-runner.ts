@@ -1,6 +1,6 @@
 /** Runs the scenario of `exploreFaults`, with one fault or none. */
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import type { FaultPlan } from './event-faults.ts';
 import type { FaultPoint, PointFault } from './fault-points.ts';
 import { MIN_FAULT_MS, type IsUsualRetry, type RecoverySettings } from './recovery.ts';

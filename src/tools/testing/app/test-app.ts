@@ -1,5 +1,5 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Transport } from '../../../base/core/transport.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Transport } from '../../../core/transport.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import type { RunningApp, AppSettings } from '../../../services/app/app.ts';
 import type { MemberSettings } from '../../../services/app/embedded/member.ts';

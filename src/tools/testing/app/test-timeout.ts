@@ -1,6 +1,6 @@
 import { executionAsyncResource } from 'node:async_hooks';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { onAbort } from '../../../base/waiting/index.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { onAbort } from '../../../core/waiting/index.ts';
 
 interface VitestTask {
   readonly context?: { readonly signal?: AbortSignal };

@@ -1,8 +1,8 @@
 /** Implementations of the Node.js timer APIs that run on a simulated process's virtual clock. */
 import { AsyncResource } from 'node:async_hooks';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { checkFunction } from '../../../base/core/options.ts';
-import { onAbort } from '../../../base/waiting/index.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { checkFunction } from '../../../core/options.ts';
+import { onAbort } from '../../../core/waiting/index.ts';
 import type { SimulatedProcess } from './process.ts';
 
 /**

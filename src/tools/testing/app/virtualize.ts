@@ -1,7 +1,7 @@
 /* eslint-disable no-restricted-syntax -- this file takes over real timers */
 import { AsyncResource } from 'node:async_hooks';
 import timers from 'node:timers';
-import { inMicrotask } from '../../../base/core/microtask.ts';
+import { inMicrotask } from '../../../core/microtask.ts';
 import type { SimulatedProcess } from './process.ts';
 import { delayOf, IMMEDIATE_MS, VirtualTimer } from './timers.ts';
 

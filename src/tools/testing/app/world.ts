@@ -2,21 +2,21 @@
  * The environment ("world") of a simulated app: the virtual clock, network, trace and failure state that its processes
  * share. The inherited `driver` advances the clock while the test waits for something.
  */
-import type { Cancel } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { type Report, Reporter, type Warner } from '../../../base/core/report.ts';
-import { inMicrotask } from '../../../base/core/microtask.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { inMicrotask } from '../../../core/microtask.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { type Report, Reporter, type Warner } from '../../../core/report.ts';
 import type { App } from '../../../services/app/app.ts';
 import type { Settings } from '../state/options.ts';
 import { World } from '../state/world.ts';
 import type { SharedSession } from './database/session.ts';
-import type { ExplorationRun } from './scenario-runner.ts';
 import { FaultPoints } from './fault-points.ts';
 import { History } from './history.ts';
 import { processes, SimulatedProcess } from './process.ts';
 import { Recovery } from './recovery.ts';
+import type { ExplorationRun } from './scenario-runner.ts';
 
 /** How long the virtual clock keeps running after the test calls a member's app directly, in milliseconds. */
 const DIRECT_CALL_MS = 100;

@@ -1,6 +1,6 @@
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { systemClock } from '../../../core/system.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
 import { findDifference, show } from '../compare.ts';
 
 /**

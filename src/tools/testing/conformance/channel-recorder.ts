@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Channel } from '../../../base/core/transport.ts';
-import { PendingCalls } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Channel } from '../../../core/transport.ts';
+import { PendingCalls } from '../../../core/waiting/index.ts';
 import { show } from '../compare.ts';
 import { ConformanceError } from './case.ts';
 

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { checkNumber } from '../../../base/core/options.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { checkNumber } from '../../../core/options.ts';
 import { runWithTimeout, assert, assertEqual, described, type ConformanceCase } from './case.ts';
 
 /** How {@link clockCases} makes clocks. */

@@ -1,12 +1,12 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { checkNumber } from '../../../base/core/options.ts';
-import { systemRandomId, systemClock } from '../../../base/core/system.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { systemRandomId, systemClock } from '../../../core/system.ts';
 import type { JobEngine } from '../../../services/jobs/engine.ts';
 import { skippableCase, type ConformanceCase } from './case.ts';
-import { JobFixture, type JobEnginePlace, type JobTest } from './job-fixture.ts';
 import { claimCases } from './job-claims.ts';
 import { dataCases } from './job-data.ts';
 import { featureCases } from './job-features.ts';
+import { JobFixture, type JobEnginePlace, type JobTest } from './job-fixture.ts';
 import { handlerCases } from './job-handlers.ts';
 import { modelCases } from './job-model.ts';
 import { operatingCases } from './job-operating.ts';

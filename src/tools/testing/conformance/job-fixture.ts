@@ -1,6 +1,6 @@
 /** The fixture and helpers that the conformance cases for job engines share. */
-import type { Clock } from '../../../base/core/clock.ts';
-import { sleep } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { sleep } from '../../../core/waiting/index.ts';
 import type {
   Claim,
   Claimed,

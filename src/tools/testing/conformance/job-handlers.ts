@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { sleep } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { systemClock } from '../../../core/system.ts';
+import { sleep } from '../../../core/waiting/index.ts';
 import { Jobs } from '../../../services/jobs/jobs.ts';
 import type { Job } from '../../../services/jobs/run.ts';
 import { assertEqual, type ConformanceCase } from './case.ts';

@@ -2,7 +2,7 @@
  * Model-based cases: compares an engine with a model of a queue over random calls. Delays and leases expire either at
  * once or never.
  */
-import { seededRandom } from '../../../base/core/random.ts';
+import { seededRandom } from '../../../core/random.ts';
 import type { CancelMode, ChildOutcome, JobLimits, JobState, NewJob } from '../../../services/jobs/engine.ts';
 import { assert, assertEqual, type ConformanceCase } from './case.ts';
 import { assertFields, HOUR, idsOf, type ClaimedTestJob, type JobFixture, type JobTest } from './job-fixture.ts';

@@ -1,6 +1,7 @@
-import { isQuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError } from '../../../core/errors.ts';
 import type { JobEngine, JobLimits } from '../../../services/jobs/engine.ts';
 import { assert, assertEqual, described, type ConformanceCase } from './case.ts';
+import { parent } from './job-data.ts';
 import {
   assertFields,
   HOUR,
@@ -10,7 +11,6 @@ import {
   type JobFixture,
   type JobTest,
 } from './job-fixture.ts';
-import { parent } from './job-data.ts';
 
 /**
  * Conformance cases for concurrent calls from two job engines (`f.engine` and `f.other`) that share one storage.

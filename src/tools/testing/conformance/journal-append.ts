@@ -1,5 +1,5 @@
-import type { JournalRecord } from '../../../base/core/journal.ts';
-import { encoder } from '../../../base/core/utf8.ts';
+import type { JournalRecord } from '../../../core/journal.ts';
+import { encoder } from '../../../core/utf8.ts';
 import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import {
   entries,

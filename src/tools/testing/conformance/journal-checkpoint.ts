@@ -1,4 +1,4 @@
-import type { CheckpointOptions, Journal } from '../../../base/core/journal.ts';
+import type { CheckpointOptions, Journal } from '../../../core/journal.ts';
 import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import {
   entries,

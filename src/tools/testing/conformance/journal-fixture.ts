@@ -1,6 +1,6 @@
 /** The fixture and helpers that the conformance cases for journals (write-ahead logs) share. */
-import type { Journal, JournalRecord, ReplayItem } from '../../../base/core/journal.ts';
-import { decoder, encoder } from '../../../base/core/utf8.ts';
+import type { Journal, JournalRecord, ReplayItem } from '../../../core/journal.ts';
+import { decoder, encoder } from '../../../core/utf8.ts';
 import { assert, type ConformanceCase } from './case.ts';
 
 /** How {@link journalCases} makes journals. */

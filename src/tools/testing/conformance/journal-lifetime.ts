@@ -1,4 +1,4 @@
-import type { Journal } from '../../../base/core/journal.ts';
+import type { Journal } from '../../../core/journal.ts';
 import { findDifference, show } from '../compare.ts';
 import { ConformanceError, assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Journal, ReplayItem, ReplayOptions } from '../../../base/core/journal.ts';
+import type { Journal, ReplayItem, ReplayOptions } from '../../../core/journal.ts';
 import { rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import {
   entries,

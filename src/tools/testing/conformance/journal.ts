@@ -1,9 +1,9 @@
 /** The journal conformance suite. Each case gets empty storage from `setup.place()`. */
-import { checkNumber } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../core/options.ts';
 import { runWithTimeout, type ConformanceCase } from './case.ts';
 import { appendCases } from './journal-append.ts';
-import { JournalFixture, type JournalSetup, type JournalSupports, type JournalTest } from './journal-fixture.ts';
 import { checkpointCases } from './journal-checkpoint.ts';
+import { JournalFixture, type JournalSetup, type JournalSupports, type JournalTest } from './journal-fixture.ts';
 import { lifetimeCases } from './journal-lifetime.ts';
 import { readCases } from './journal-read.ts';
 

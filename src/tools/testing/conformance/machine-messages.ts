@@ -2,7 +2,7 @@
  * Conformance cases for a protocol's message parser: it must accept every message that the protocol sends, and never
  * throw on corrupted input.
  */
-import { isBytes } from '../../../base/core/bytes.ts';
+import { isBytes } from '../../../core/bytes.ts';
 import { findDifference } from '../compare.ts';
 import { assert, assertEqual, type ConformanceCase } from './case.ts';
 import { recordRun, type MachineSetup } from './machine-run.ts';

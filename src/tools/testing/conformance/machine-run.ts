@@ -2,8 +2,8 @@
  * Runs a protocol's state machine (`Machine`) on random inputs, and records each step for the conformance cases. A
  * machine does no I/O: `step` feeds it an input, and `take` returns the resulting writes, messages and outputs.
  */
-import { NOTHING, type Effects, type Input, type Machine } from '../../../base/core/machine.ts';
-import { nextRandom, seedRandom } from '../../../base/core/random.ts';
+import { NOTHING, type Effects, type Input, type Machine } from '../../../core/machine.ts';
+import { nextRandom, seedRandom } from '../../../core/random.ts';
 import { ConformanceError, assert } from './case.ts';
 
 /** How {@link machineCases} creates machines and their inputs. */

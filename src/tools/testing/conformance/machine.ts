@@ -2,7 +2,7 @@
  * Conformance cases for a protocol's state machine (`Machine`), which must be deterministic and do no I/O. Each case
  * checks one property of a recorded random run. A `wake` input is the timer that the machine requests through `wakeAt`.
  */
-import { checkNumber } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../core/options.ts';
 import { findDifference } from '../compare.ts';
 import { ConformanceError, assert, assertEqual, described, type ConformanceCase } from './case.ts';
 import { parsingCases } from './machine-messages.ts';

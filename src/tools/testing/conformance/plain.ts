@@ -1,5 +1,5 @@
-import { isBytes } from '../../../base/core/bytes.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { isPlain } from '../../../core/is-plain.ts';
 import { ConformanceError } from './case.ts';
 
 /**

@@ -2,9 +2,9 @@
  * Checks that a coordination store keeps its guarantees while a server fails. A "place" is the set of servers that one
  * test case runs against.
  */
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { systemClock } from '../../../core/system.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
 import { Fence } from '../../../services/coordination/recipes/fence.ts';
 import type { Grant } from '../../../services/coordination/recipes/grant.ts';
 import { IdBlocks } from '../../../services/coordination/recipes/id-blocks.ts';

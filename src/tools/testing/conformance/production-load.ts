@@ -2,8 +2,8 @@
  * Load cases for a coordination store: locks and tasks must keep working at about the same cost in requests as the load
  * grows. A "place" is the storage that one test case runs against.
  */
-import { systemClock } from '../../../base/core/system.ts';
-import { sleep } from '../../../base/waiting/index.ts';
+import { systemClock } from '../../../core/system.ts';
+import { sleep } from '../../../core/waiting/index.ts';
 import type { Grant } from '../../../services/coordination/recipes/grant.ts';
 import { assert } from './case.ts';
 import { createMutex, IGNORE, runTasks, createTasks } from './production-recipes.ts';

@@ -2,7 +2,7 @@
  * The conformance cases for a coordination store under production conditions. Each setup function starts the servers
  * for one case, and returns a handle to them (a "place").
  */
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
 import { described, runWithTimeout, type ConformanceCase } from './case.ts';
 import { checkDisruption, type DisruptedPlace } from './production-disruptions.ts';
 import { checkHandoverCost, checkRenewalUnderLoad, checkTaskCost, type CountedPlace } from './production-load.ts';

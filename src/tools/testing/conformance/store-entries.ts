@@ -1,4 +1,4 @@
-import { isQuorateError } from '../../../base/core/errors.ts';
+import { isQuorateError } from '../../../core/errors.ts';
 import type { CoordinationStore } from '../../../services/coordination/store.ts';
 import { assert, rejects, assertEqual, skipUnless, described, type ConformanceCase } from './case.ts';
 import { formatEntries, type StoreTest } from './store-fixture.ts';

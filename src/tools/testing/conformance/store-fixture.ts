@@ -1,7 +1,7 @@
 /** The fixture that the conformance cases for coordination stores share. */
-import type { Clock } from '../../../base/core/clock.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { systemClock } from '../../../core/system.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
 import type { Entry } from '../../../services/coordination/entry.ts';
 import type { CoordinationStore, WatchEvent } from '../../../services/coordination/store.ts';
 import { assert, type ConformanceCase } from './case.ts';

@@ -1,4 +1,4 @@
-import { systemClock } from '../../../base/core/system.ts';
+import { systemClock } from '../../../core/system.ts';
 import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import type { StoreTest } from './store-fixture.ts';
 

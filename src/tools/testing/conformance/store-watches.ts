@@ -1,4 +1,4 @@
-import { seededRandom } from '../../../base/core/random.ts';
+import { seededRandom } from '../../../core/random.ts';
 import type { WatchEvent } from '../../../services/coordination/store.ts';
 import { assert, rejects, assertEqual, described, type ConformanceCase } from './case.ts';
 import type { StoreTest } from './store-fixture.ts';

@@ -1,8 +1,8 @@
 /** The store conformance suite. Each case gets empty storage from `setup.place()`. */
-import { checkNumber } from '../../../base/core/options.ts';
+import { checkNumber } from '../../../core/options.ts';
 import { skippableCase, type ConformanceCase } from './case.ts';
-import { StoreFixture, type StoreSetup, type StoreTest } from './store-fixture.ts';
 import { entryCases } from './store-entries.ts';
+import { StoreFixture, type StoreSetup, type StoreTest } from './store-fixture.ts';
 import { sessionCases } from './store-sessions.ts';
 import { watchCases } from './store-watches.ts';
 

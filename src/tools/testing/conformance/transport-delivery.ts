@@ -2,12 +2,12 @@
  * Conformance cases for a transport's message delivery. The nodes are `a`, `b` and `c`, and `atB` records the messages
  * that arrive at `b`.
  */
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Transport } from '../../../base/core/transport.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Transport } from '../../../core/transport.ts';
 import { ConformanceError, assert, assertEqual, throws, described, type ConformanceCase } from './case.ts';
+import type { ChannelRecorder } from './channel-recorder.ts';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.ts';
 import { UNENCODABLE_VALUES, messageValues } from './values.ts';
-import type { ChannelRecorder } from './channel-recorder.ts';
 
 /** The total number of messages in the ordering case. */
 const MESSAGE_COUNT = 5000;

@@ -1,7 +1,7 @@
 /** The fixture that the conformance cases for transports share. */
-import type { Clock } from '../../../base/core/clock.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Transport } from '../../../base/core/transport.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Transport } from '../../../core/transport.ts';
 import { findDifference, show } from '../compare.ts';
 import { ConformanceError, type ConformanceCase } from './case.ts';
 import { ChannelRecorder, type CaseWaitLimit } from './channel-recorder.ts';

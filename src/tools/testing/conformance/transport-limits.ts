@@ -2,7 +2,7 @@
  * Conformance cases for a transport's limits, dropped messages and counters. `atB` records the messages that arrive at
  * node `b`.
  */
-import { trySend, type PeerStatus, type Transport } from '../../../base/core/transport.ts';
+import { trySend, type PeerStatus, type Transport } from '../../../core/transport.ts';
 import { assert, assertEqual, throws, described, type ConformanceCase } from './case.ts';
 import type { TransportFixture, TransportSupports, TransportTest } from './transport-fixture.ts';
 

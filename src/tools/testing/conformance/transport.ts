@@ -1,13 +1,13 @@
-import { checkNumber } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
 import { runWithTimeout, type ConformanceCase } from './case.ts';
+import { deliveryCases } from './transport-delivery.ts';
 import {
   TransportFixture,
   type TransportSetup,
   type TransportSupports,
   type TransportTest,
 } from './transport-fixture.ts';
-import { deliveryCases } from './transport-delivery.ts';
 import { lifetimeCases } from './transport-lifetime.ts';
 import { limitCases } from './transport-limits.ts';
 

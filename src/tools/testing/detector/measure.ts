@@ -1,8 +1,8 @@
 /** Measures a failure detector's accuracy and detection time by replaying a heartbeat trace through it. */
-import { sum } from '../../../base/core/arithmetic.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import type { FailureDetector } from '../../../traffic/detector/failure-detector.ts';
+import { sum } from '../../../core/arithmetic.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import type { FailureDetector } from '../../../detector/failure-detector.ts';
 import { arrivalOrder, type HeartbeatTrace } from './trace.ts';
 
 /** Options of {@link measureDetector}. */

@@ -2,8 +2,8 @@
  * Generates synthetic heartbeat traces with the delays and losses of a wide-area network, for testing failure
  * detectors.
  */
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { nextRandom, nextUint32, seedRandom, type RandomState } from '../../../base/core/random.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { nextRandom, nextUint32, seedRandom, type RandomState } from '../../../core/random.ts';
 import { regularTrace, type HeartbeatTrace } from './trace.ts';
 
 /** Options of {@link wideAreaTrace}. */

@@ -1,6 +1,6 @@
 /** Enforces the model checker's limits on states, depth and time, and reports its progress. */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
 import type { ExploreOptions, ExploreProgress, StopReason } from './result.ts';
 
 /**

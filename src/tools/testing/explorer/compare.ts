@@ -1,5 +1,5 @@
-import { isBytes } from '../../../base/core/bytes.ts';
-import { isMap, isSet } from '../../../base/core/realms.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { isMap, isSet } from '../../../core/realms.ts';
 
 /**
  * Compares two plain values by structure, giving a total order. Numbers sort before strings, and strings before all

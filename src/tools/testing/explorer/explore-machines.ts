@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNodeId } from '../../../core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
 import { Budget } from './budget.ts';
 import { MAX_COUNTS } from './counters.ts';
 import { search } from './explore.ts';

@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkBoolean, checkNumber } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkBoolean, checkNumber } from '../../../core/options.ts';
 import { checkSynchronous } from '../simulation/settings.ts';
 import { breadthFirst, type SearchStats, type StateVisitor } from './breadth-first.ts';
 import { Budget } from './budget.ts';

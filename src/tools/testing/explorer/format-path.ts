@@ -1,4 +1,4 @@
-import { isMap, isSet } from '../../../base/core/realms.ts';
+import { isMap, isSet } from '../../../core/realms.ts';
 import { describePlain } from './plain.ts';
 import type { Step } from './space.ts';
 

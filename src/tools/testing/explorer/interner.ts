@@ -1,10 +1,10 @@
 /**
  * Interns the plain data in the model checker's states, so that a state can be stored and compared as a few integers.
  */
-import { isBytes } from '../../../base/core/bytes.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { isMap, isSet } from '../../../base/core/realms.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { isMap, isSet } from '../../../core/realms.ts';
 import { TupleTable } from './tuple-table.ts';
 
 /** Type tags, stored as the first word of a compound value's tuple. */

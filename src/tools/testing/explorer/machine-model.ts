@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import type { Protocol } from '../cluster-model.ts';
 import type { MachineSymmetry } from './machine-symmetry.ts';
 import type { Properties } from './model.ts';

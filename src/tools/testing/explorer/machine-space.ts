@@ -3,7 +3,7 @@
  * duplication, timers, peer up and down notices, disk writes, commands and crashes. An envelope is a message with its
  * sender and receiver.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { incrementCounter, countOf, type Counter } from './counters.ts';
 import type { Envelope, ExploredNode, MachineModel, MachinesState } from './machine-model.ts';
 import { Networks } from './network.ts';

@@ -1,6 +1,6 @@
-import { isBytes } from '../../../base/core/bytes.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { isMap, isSet } from '../../../base/core/realms.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { isMap, isSet } from '../../../core/realms.ts';
 import type { Envelope } from './machine-model.ts';
 
 /**

@@ -1,8 +1,8 @@
 /**
  * Adapts a hand-written model to the model checker's search, which works on states encoded as arrays of 32-bit words.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { isPlain } from '../../../core/is-plain.ts';
 import type { Budget } from './budget.ts';
 import { compareValues } from './compare.ts';
 import { Interner } from './interner.ts';

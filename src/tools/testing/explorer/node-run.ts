@@ -2,11 +2,11 @@
  * Executes one step of one node's protocol state machine for the model checker, and normalizes the resulting state.
  * Messages and outputs that must wait for a durable write are kept in the node's `held` list.
  */
-import { BaseMachine } from '../../../base/core/base-machine.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { NOTHING, type Input, type Machine } from '../../../base/core/machine.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { RandomState } from '../../../base/core/random.ts';
+import { BaseMachine } from '../../../core/base-machine.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { NOTHING, type Input, type Machine } from '../../../core/machine.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { RandomState } from '../../../core/random.ts';
 import { compareValues } from './compare.ts';
 import type { Envelope, ExploredNode, MachineModel, NetworkModel } from './machine-model.ts';
 import { clonePlain } from './plain.ts';

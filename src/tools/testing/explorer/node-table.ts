@@ -2,8 +2,8 @@
  * The model checker's cache of node states and node steps. States, envelopes (messages with sender and receiver),
  * commands, timers and notices (peer up and down events) are all referred to by numeric ids.
  */
-import type { Input } from '../../../base/core/machine.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Input } from '../../../core/machine.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import { findDifference } from '../compare.ts';
 import { Interner } from './interner.ts';
 import type { Envelope, ExploredNode, MachineModel } from './machine-model.ts';

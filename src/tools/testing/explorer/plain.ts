@@ -1,5 +1,5 @@
-import { isBytes } from '../../../base/core/bytes.ts';
-import { isMap, isSet } from '../../../base/core/realms.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { isMap, isSet } from '../../../core/realms.ts';
 
 /** A deep copy of plain data. Much faster than `structuredClone`, which looks for cycles and transferables. */
 export function clonePlain<T>(value: T): T {

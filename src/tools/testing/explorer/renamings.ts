@@ -2,8 +2,8 @@
  * Symmetry reduction for the model checker. A state is encoded as words: an interned id for each node, then the
  * network, the history and the counters.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import type { Envelope, MachineModel } from './machine-model.ts';
 import { createRename, type Rename } from './machine-symmetry.ts';
 import type { Networks } from './network.ts';

@@ -1,4 +1,4 @@
-import type { RandomState } from '../../../base/core/random.ts';
+import type { RandomState } from '../../../core/random.ts';
 
 /** The inverse of 9 modulo 2^32. */
 const INVERSE_OF_9 = 0x38e3_8e39;

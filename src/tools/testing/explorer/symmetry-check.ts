@@ -2,7 +2,7 @@
  * Detects a wrong symmetry declaration, which would make the model checker merge states that behave differently. States
  * are encoded as arrays of words.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { formatPath } from './format-path.ts';
 import type { StateSpace } from './space.ts';
 

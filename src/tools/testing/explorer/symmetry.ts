@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
 import { compareValues } from './compare.ts';
 
 /**

@@ -1,6 +1,6 @@
-import { isBytes } from '../../../base/core/bytes.ts';
-import { MalformedError } from '../../../base/core/errors.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { MalformedError } from '../../../core/errors.ts';
+import { isPlain } from '../../../core/is-plain.ts';
 
 /**
  * Returns a canonical string for plain data: two values give the same string exactly if they are equal. Plain data is

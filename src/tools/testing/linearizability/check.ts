@@ -3,8 +3,8 @@
  * for a valid sequential order. The searches share a step and memory budget, and take turns in slices; a search returns
  * `undecided` if its slice ended without a result.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
 import { explain } from './explain.ts';
 import type { History, HistoryOperation } from './history.ts';
 import type { SequentialModel } from './model.ts';

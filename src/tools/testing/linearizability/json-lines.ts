@@ -1,5 +1,5 @@
-import { InvalidOptionError, MalformedError } from '../../../base/core/errors.ts';
-import { readText } from '../../../base/core/text.ts';
+import { InvalidOptionError, MalformedError } from '../../../core/errors.ts';
+import { readText } from '../../../core/text.ts';
 import type { HistoryOperation } from './history.ts';
 import type { KeyValueInput, KeyValueOutput } from './models.ts';
 

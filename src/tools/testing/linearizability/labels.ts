@@ -1,5 +1,5 @@
 /** Text labels for the operations in the timeline of a linearizability check. */
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
 import { canonicalText } from './canonical.ts';
 import type { HistoryOperation } from './history.ts';
 

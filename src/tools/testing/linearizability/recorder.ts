@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, OverloadedError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError, OverloadedError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
 import type { History, HistoryOperation } from './history.ts';
 
 /** Options of a {@link HistoryRecorder}. */

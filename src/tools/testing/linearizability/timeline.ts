@@ -2,7 +2,7 @@
  * Renders the result of a linearizability check as an HTML page. The "culprit" is the operation that could not be
  * linearized.
  */
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
 import type { LinearizabilityResult } from './check.ts';
 import type { History } from './history.ts';
 import { describeOperation, escapeXml, truncate, type Describe } from './labels.ts';

@@ -2,8 +2,8 @@
  * Compares the messages that a node sends during a replay with those in its recording. The replay rules may split a
  * channel into "streams"; order is then checked only within each stream.
  */
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { Stamped } from '../../../replication/log/cluster-gate.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { Stamped } from '../../../host/log/cluster-gate.ts';
 import { findDifference, show } from '../compare.ts';
 import type { RecordedEvent } from './recording.ts';
 import type { ReplayRules } from './rules.ts';

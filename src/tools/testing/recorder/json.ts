@@ -1,6 +1,6 @@
 /** Encodes recorded messages, which may contain byte arrays, as JSON. */
-import { isBytes } from '../../../base/core/bytes.ts';
-import { MalformedError } from '../../../base/core/errors.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { MalformedError } from '../../../core/errors.ts';
 
 /**
  * The JSON field that holds base64-encoded bytes. To avoid ambiguity, a user's object that has a `$bytes` or `$object`

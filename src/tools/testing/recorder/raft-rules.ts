@@ -1,7 +1,7 @@
-import { groupChannelName } from '../../../io/driver/group.ts';
-import type { AppendAccepted, InstallSnapshotReply } from '../../../replication/consensus/leader-log/messages.ts';
-import { raftCodec } from '../../../replication/raft/message-codec.ts';
-import type { RaftMessage } from '../../../replication/raft/messages.ts';
+import { groupChannelName } from '../../../host/driver/group.ts';
+import type { AppendAccepted, InstallSnapshotReply } from '../../../raft/leader-log/messages.ts';
+import { raftCodec } from '../../../raft/message-codec.ts';
+import type { RaftMessage } from '../../../raft/messages.ts';
 import type { ReplayRules } from './rules.ts';
 
 /**

@@ -2,10 +2,10 @@
  * Records the traffic of a node's transport, so that it can be replayed later. In a `send` event, `taken` says whether
  * the transport accepted the message. A final `cut` line marks a truncated recording.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
 import {
   trySend,
   type Channel,
@@ -17,7 +17,7 @@ import {
   type SendQueue,
   type Transport,
   type TransportStatus,
-} from '../../../base/core/transport.ts';
+} from '../../../core/transport.ts';
 import { formatEvent, formatHeader, parseRecording, type RecordedEvent, type Recording } from './recording.ts';
 
 /** Options of a {@link RecordingTransport}. */

@@ -1,6 +1,6 @@
-import { MalformedError } from '../../../base/core/errors.ts';
-import { isNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { readText } from '../../../base/core/text.ts';
+import { MalformedError } from '../../../core/errors.ts';
+import { isNodeId, type NodeId } from '../../../core/node-id.ts';
+import { readText } from '../../../core/text.ts';
 import { fromJson, toJson } from './json.ts';
 
 /** The traffic of one node's transport, in order. */

@@ -2,13 +2,13 @@
  * Replays a node's recorded traffic against a real node, and checks that it responds as recorded. Messages are paced by
  * their recorded times, by the node's responses (`answers`), or by both.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import type { Transport } from '../../../base/core/transport.ts';
-import { checkSignal, sleep, PendingCalls } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
+import type { Transport } from '../../../core/transport.ts';
+import { checkSignal, sleep, PendingCalls } from '../../../core/waiting/index.ts';
 import { Expectations, withoutClusterId } from './expectations.ts';
 import type { RecordedEvent, Recording } from './recording.ts';
 import type { ReplayRules } from './rules.ts';

@@ -1,5 +1,5 @@
-import type { Codec } from '../../../base/core/codec.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Codec } from '../../../core/codec.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 
 /**
  * Returns the part of a message that is compared. `undefined` ignores the message, in both the recording and the

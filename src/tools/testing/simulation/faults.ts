@@ -1,7 +1,7 @@
 /** The faults of a simulation, and the "nemesis" (Jepsen's term) that draws them at random from a seed. */
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkList, checkNumber, checkOptionKeys, type NumberRange } from '../../../base/core/options.ts';
-import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkList, checkNumber, checkOptionKeys, type NumberRange } from '../../../core/options.ts';
+import { nextRandom, seedRandom, type RandomState } from '../../../core/random.ts';
 import { resolveSettings, type Range } from './settings.ts';
 
 export type { Range };

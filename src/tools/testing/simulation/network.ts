@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
-import type { NumberRange } from '../../../base/core/options.ts';
-import { checkBandwidth } from '../../../io/transport/memory/bandwidth.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import type { NumberRange } from '../../../core/options.ts';
+import { checkBandwidth } from '../../../transport/memory/bandwidth.ts';
 import type { Link } from './faults.ts';
 import { resolveSettings, type Range } from './settings.ts';
 

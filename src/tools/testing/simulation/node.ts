@@ -3,8 +3,8 @@
  * clock drift. The machine does no I/O: `step` feeds it an input, and `take` returns its effects (writes, messages and
  * outputs).
  */
-import { NOTHING, writesTakenFrom, type Input, type Machine } from '../../../base/core/machine.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import { NOTHING, writesTakenFrom, type Input, type Machine } from '../../../core/machine.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import { SimulatedDisk } from './disk.ts';
 import type { Fault } from './faults.ts';
 import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.ts';

@@ -2,10 +2,10 @@
  * Scenarios for `simulate`: the client commands, safety checks and liveness checks that a test runs against a
  * protocol's state machines.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import type { Machine } from '../../../base/core/machine.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkBoolean } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import type { Machine } from '../../../core/machine.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkBoolean } from '../../../core/options.ts';
 import type { ClusterModel, ClusterState } from '../cluster-model.ts';
 import type { SimulatedDisk } from './disk.ts';
 import { InvariantViolation, type SimulatedHost, type SimulatedProtocol } from './protocol.ts';

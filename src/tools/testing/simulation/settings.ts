@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, type NumberRange } from '../../../base/core/options.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, type NumberRange } from '../../../core/options.ts';
 
 /** The minimum and maximum of a value that is drawn uniformly at random. */
 export type Range = readonly [least: number, most: number];

@@ -2,11 +2,11 @@
  * Runs a protocol through many seeded simulations with random faults from `nemesis`. If a run fails, its faults are
  * shrunk to a small set that still causes the failure.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { nextRandom, seedRandom } from '../../../base/core/random.ts';
-import { isError } from '../../../base/core/reason.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { nextRandom, seedRandom } from '../../../core/random.ts';
+import { isError } from '../../../core/reason.ts';
 import type { ClusterModel } from '../cluster-model.ts';
 import { show } from '../compare.ts';
 import { nemesis, type NemesisWeights, type TimedFault } from './faults.ts';

@@ -2,11 +2,11 @@
  * The event loop of a deterministic cluster simulation. It schedules messages, timers and faults on virtual time. A
  * `cut` link drops its messages, and a `clog` holds them back until the fault ends.
  */
-import { EventQueue } from '../../../base/collections/event-queue.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkList, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { nextRandom, seedRandom, type RandomState } from '../../../base/core/random.ts';
-import { Transmitters } from '../../../io/transport/memory/bandwidth.ts';
+import { EventQueue } from '../../../core/collections/event-queue.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkList, checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { nextRandom, seedRandom, type RandomState } from '../../../core/random.ts';
+import { Transmitters } from '../../../transport/memory/bandwidth.ts';
 import type { Fault, Link, TimedFault } from './faults.ts';
 import { calmConditions, resolveConditions, SimulatedNetwork, type Conditions, type Delivery } from './network.ts';
 import { SimulatedNode, type SimulationEnvironment } from './node.ts';

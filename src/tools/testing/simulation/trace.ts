@@ -1,5 +1,5 @@
-import { isBytes } from '../../../base/core/bytes.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 
 /** One event of a simulation: an input that a node took, or what happened to it. */
 export interface TraceEvent {

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import type { CheckpointOptions, JournalRecord } from '../../../base/core/journal.ts';
-import { MemoryJournal, type MemoryStore } from '../../../io/storage/memory.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { CheckpointOptions, JournalRecord } from '../../../core/journal.ts';
+import { MemoryJournal, type MemoryStore } from '../../../storage/memory.ts';
 
 /** An append that is not durable yet. */
 interface PendingAppend {

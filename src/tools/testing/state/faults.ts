@@ -2,10 +2,10 @@
  * Implements `withFaults` for test clusters: crashes, stops and partitions members at random while a workload runs.
  * `World` is the test's simulated environment, and disturbances are background message loss, duplication and delay.
  */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { sleepInBackground } from '../../../base/waiting/index.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { sleepInBackground } from '../../../core/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import type { Member, Members } from './members.ts';
 import { checkDisturbances, type Disturbances } from './network.ts';

@@ -2,10 +2,10 @@
  * The handles through which a test calls the members and clients of a simulated cluster. Calls go through the `driver`
  * of the simulated environment (`World`), which advances the virtual clock until they settle.
  */
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { pickOptions } from '../../../base/core/options.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { pickOptions } from '../../../core/options.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
 import type { CallSettings } from '../../../replication/state/caller.ts';
 import { openClient } from '../../../replication/state/client.ts';
 import type { AnyState, Calls, LocalQueries } from '../../../replication/state/define.ts';

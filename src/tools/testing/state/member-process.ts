@@ -2,17 +2,17 @@
  * Starts, crashes and stops one member of a test cluster, in a simulated environment (`World`). It reports activity to
  * the virtual timeline, which skips ahead only while the cluster is idle.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { pickOptions } from '../../../base/core/options.ts';
-import { Reporter } from '../../../base/core/report.ts';
-import type { Transport } from '../../../base/core/transport.ts';
-import { MemoryStore } from '../../../io/storage/memory.ts';
-import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { pickOptions } from '../../../core/options.ts';
+import { Reporter } from '../../../core/report.ts';
+import type { Transport } from '../../../core/transport.ts';
+import { RAFT_TUNING_KEYS } from '../../../raft/node-options.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import type { CollectionMachine } from '../../../replication/state/machine.ts';
 import { openReplicaOn, type NodeParts, type Replica, type ReplicaNode } from '../../../replication/state/replica.ts';
+import { MemoryStore } from '../../../storage/memory.ts';
 import { SlowJournal } from './disk.ts';
 import type { Member } from './members.ts';
 import type { World } from './world.ts';

@@ -2,9 +2,9 @@
  * Manages the members of a test cluster: starts and stops them, finds the leader, and waits for them to catch up.
  * `World` is their shared simulated environment.
  */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { sleep, Lifetime } from '../../../base/waiting/index.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { sleep, Lifetime } from '../../../core/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import type { Replica, ReplicaNode } from '../../../replication/state/replica.ts';
 import type { World } from './world.ts';

@@ -1,10 +1,10 @@
-import { messagePackCodec } from '../../../base/codec/messagepack.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { trySend, type Channel, type ChannelListener, type Transport } from '../../../base/core/transport.ts';
-import { MemoryNetwork } from '../../../io/transport/memory.ts';
-import { checkBandwidth, Transmitters } from '../../../io/transport/memory/bandwidth.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { messagePackCodec } from '../../../core/codec/messagepack.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { trySend, type Channel, type ChannelListener, type Transport } from '../../../core/transport.ts';
+import { MemoryNetwork } from '../../../transport/memory.ts';
+import { checkBandwidth, Transmitters } from '../../../transport/memory/bandwidth.ts';
 
 /** How unreliable the network and the disks of a test cluster are. Each is off if left out. */
 export interface Disturbances {

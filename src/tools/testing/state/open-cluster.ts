@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkList, checkNumber } from '../../../base/core/options.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkList, checkNumber } from '../../../core/options.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { RandomFaults } from './faults.ts';
 import { memberHandle, openTestClient, type TestClient } from './handles.ts';

@@ -1,9 +1,9 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNodeId, type NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { ELECTION_TIMEOUT_MS } from '../../../replication/log/log-options.ts';
-import { RAFT_TUNING_KEYS } from '../../../replication/raft/node-options.ts';
-import { RaftNode } from '../../../replication/raft/node.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNodeId, type NodeId } from '../../../core/node-id.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { ELECTION_TIMEOUT_MS } from '../../../host/log/log-options.ts';
+import { RAFT_TUNING_KEYS } from '../../../raft/node-options.ts';
+import { RaftNode } from '../../../raft/node.ts';
 import type { NodeParts, ReplicaNode, ReplicaOptions } from '../../../replication/state/replica.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import type { FaultOptions } from './faults.ts';
 import type { TestCaller, TestClient, TestMember } from './handles.ts';

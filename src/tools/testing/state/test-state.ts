@@ -1,4 +1,4 @@
-import { Lifetime } from '../../../base/waiting/index.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { memberHandle, type TestMember } from './handles.ts';
 import { MemberProcess } from './member-process.ts';

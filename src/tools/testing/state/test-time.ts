@@ -1,4 +1,4 @@
-import type { Clock } from '../../../base/core/clock.ts';
+import type { Clock } from '../../../core/clock.ts';
 import type { RunOptions } from './time-driver.ts';
 import type { World } from './world.ts';
 

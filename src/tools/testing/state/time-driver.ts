@@ -1,7 +1,7 @@
 /** Advances a test's virtual clock automatically, for as long as the test is waiting for something. */
-import { ClosedError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { Lifetime } from '../../../base/waiting/index.ts';
+import { ClosedError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { Lifetime } from '../../../core/waiting/index.ts';
 import type { Timeline } from './timeline.ts';
 
 /** Options of `run` of a test state or a test cluster. */

@@ -2,9 +2,9 @@
  * The virtual clocks and timer queues of a test cluster. Idle time is skipped in large steps, so that a test can cover
  * weeks quickly.
  */
-import { EventQueue } from '../../../base/collections/event-queue.ts';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import type { SimulatedClock } from '../../../base/waiting/simulated.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { EventQueue } from '../../../core/collections/event-queue.ts';
+import type { SimulatedClock } from '../../../core/waiting/simulated.ts';
 import { checkDelay } from '../simulation/settings.ts';
 
 interface Timer {

@@ -1,4 +1,4 @@
-import { seededRandom, streamOf } from '../../../base/core/random.ts';
+import { seededRandom, streamOf } from '../../../core/random.ts';
 import { FaultyNetwork } from './network.ts';
 import type { Settings } from './options.ts';
 import { TimeDriver } from './time-driver.ts';

@@ -2,27 +2,27 @@
  * A cache shared by several processes (members). Each key has one owner, which loads the value into its main cache.
  * Other members fetch the value from the owner, and keep a short-lived copy in their hot cache.
  */
-import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
-import { isEncodableText } from '../../../base/codec/utf8.ts';
-import { packTypes, unpackTypes } from '../../../base/codec/value-types.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { listMembers, type FixedMembers, type ListedMember } from '../../../base/core/members.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { resolveOnError, type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import type { Transport } from '../../../base/core/transport.ts';
-import { HashRing } from '../../../base/hashing/ring.ts';
-import { onAbort, Lifetime } from '../../../base/waiting/index.ts';
-import { checkMember } from '../../../io/driver/members.ts';
-import { ChannelRequests } from '../../../io/requests/request.ts';
-import type { RequestContext } from '../../../io/requests/serve.ts';
-import { applyingTo } from '../../balancer/endpoints/follow-endpoints.ts';
-import { MemberList } from '../../members/member-list.ts';
-import { isMemberSource, type Members } from '../../members/member-source.ts';
-import { PeerWaits } from '../../members/peer-waits.ts';
+import { applyingTo } from '../../../balancer/endpoints/follow-endpoints.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isEncodableText } from '../../../core/codec/utf8.ts';
+import { packTypes, unpackTypes } from '../../../core/codec/value-types.ts';
+import { InvalidOptionError, isQuorateError, MalformedError, QuorateError } from '../../../core/errors.ts';
+import { listMembers, type FixedMembers, type ListedMember } from '../../../core/members.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { resolveOnError, type ReportOptions, Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
+import type { Transport } from '../../../core/transport.ts';
+import { onAbort, Lifetime } from '../../../core/waiting/index.ts';
+import { HashRing } from '../../../hashing/ring.ts';
+import { checkMember } from '../../../host/driver/members.ts';
+import { MemberList } from '../../../host/members/member-list.ts';
+import { isMemberSource, type Members } from '../../../host/members/member-source.ts';
+import { PeerWaits } from '../../../host/members/peer-waits.ts';
+import type { ReadyOptions } from '../../../host/requests/ready-options.ts';
+import { ChannelRequests } from '../../../host/requests/request.ts';
+import type { RequestContext } from '../../../host/requests/serve.ts';
 import { Cache } from '../cache.ts';
 import { CACHE_KEYS, type CacheOptions, type CacheStatus, type FetchOptions, type Loader } from '../options.ts';
 import { HotCache, type OwnerResponse } from './hot-cache.ts';

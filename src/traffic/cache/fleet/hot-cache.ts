@@ -2,8 +2,8 @@
  * The part of a `FleetCache` that keeps local copies of values fetched from other members, so that a popular (hot) key
  * does not overload its owner.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { checkNumber } from '../../../base/core/options.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { checkNumber } from '../../../core/options.ts';
 import { Cache, TTL_RANGE } from '../cache.ts';
 import type { CacheOptions, FetchOptions } from '../options.ts';
 

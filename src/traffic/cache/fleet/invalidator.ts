@@ -2,9 +2,9 @@
  * Delivers the deletes of a `FleetCache` to the other members, including members that are temporarily unreachable or
  * that join later.
  */
-import { evictOldest } from '../../../base/collections/evict.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { evictOldest } from '../../../core/collections/evict.ts';
+import type { NodeId } from '../../../core/node-id.ts';
 import { MAX_KEYS, Outbox, type Keys } from './outbox.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** The deletes that one peer of a `FleetCache` has not confirmed, and their delivery. */
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { backOffMs, sleep, withTimeout, Lifetime } from '../../../base/waiting/index.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { backOffMs, sleep, withTimeout, Lifetime } from '../../../core/waiting/index.ts';
 
 /** A peer that has missed more deletes than this clears its whole cache instead. */
 export const MAX_KEYS = 1000;

@@ -1,11 +1,11 @@
 /** The TCP health check, and the address handling that it shares with the HTTP check. */
 import { connect } from 'node:net';
-import { parseAddress, type HostPort } from '../../../base/core/address.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { checkSync } from '../../../base/core/callback-results.ts';
-import { isBackgroundSignal, onAbort } from '../../../base/waiting/index.ts';
+import { parseAddress, type HostPort } from '../../../core/address.ts';
+import { checkSync } from '../../../core/callback-results.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { isBackgroundSignal, onAbort } from '../../../core/waiting/index.ts';
 import type { HealthCheck } from '../health-checks.ts';
 
 /** The host, port and socket options with which a check connects. */

@@ -2,17 +2,17 @@
  * Service discovery through DNS: queries A, AAAA or SRV records again as they expire, and yields the server list
  * whenever it changes.
  */
-import type { Follower } from '../../../base/waiting/feed.ts';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { type LogOptions, type Report, Reporter } from '../../../base/core/report.ts';
-import { systemRandom, systemClock } from '../../../base/core/system.ts';
-import { backOffMs, Feed } from '../../../base/waiting/index.ts';
-import type { EndpointSource } from '../../members/member-source.ts';
-import type { Endpoint } from '../../members/endpoint.ts';
-import { viewFor } from '../../members/sources.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { type LogOptions, type Report, Reporter } from '../../../core/report.ts';
+import { systemRandom, systemClock } from '../../../core/system.ts';
+import type { Follower } from '../../../core/waiting/feed.ts';
+import { backOffMs, Feed } from '../../../core/waiting/index.ts';
+import type { Endpoint } from '../../../host/members/endpoint.ts';
+import type { EndpointSource } from '../../../host/members/member-source.ts';
+import { viewFor } from '../../../host/members/sources.ts';
 import {
   runQueryRound,
   checkHostName,

@@ -5,11 +5,11 @@
 import type { SrvRecord } from 'node:dns';
 import { Resolver } from 'node:dns/promises';
 import { isIPv4, isIPv6 } from 'node:net';
-import { formatAddress } from '../../../base/core/address.ts';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, MalformedError, TimeoutError } from '../../../base/core/errors.ts';
-import { canonicalIp } from '../../../base/id/ip.ts';
-import type { Endpoint } from '../../members/endpoint.ts';
+import { formatAddress } from '../../../core/address.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { InvalidOptionError, MalformedError, TimeoutError } from '../../../core/errors.ts';
+import type { Endpoint } from '../../../host/members/endpoint.ts';
+import { canonicalIp } from '../../../id/ip.ts';
 import { onFairTimeout } from '../fair-timeout.ts';
 
 /** Answers DNS queries, like a `Resolver` from `node:dns/promises`. */

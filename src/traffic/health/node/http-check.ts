@@ -1,12 +1,12 @@
 import { request as requestHttp, validateHeaderName, validateHeaderValue, type IncomingMessage } from 'node:http';
 import { request as requestHttps, type RequestOptions } from 'node:https';
-import type { HostPort } from '../../../base/core/address.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkTlsKeys } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { decoder } from '../../../base/core/utf8.ts';
-import { isBackgroundSignal } from '../../../base/waiting/index.ts';
-import { checkServerName } from '../../../io/client/tls.ts';
+import type { HostPort } from '../../../core/address.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, checkTlsKeys } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { decoder } from '../../../core/utf8.ts';
+import { isBackgroundSignal } from '../../../core/waiting/index.ts';
+import { checkServerName } from '../../../engines/client/tls.ts';
 import type { HealthCheck } from '../health-checks.ts';
 import { HealthCheckError, createTargetResolver } from './checks.ts';
 

@@ -2,9 +2,9 @@
 import { Agent, type ClientRequest } from 'node:http';
 import { isIP, type Socket, type TcpSocketConnectOpts } from 'node:net';
 import { connect as connectSecurely, type ConnectionOptions } from 'node:tls';
-import type { Clock } from '../../../base/core/clock.ts';
-import { TimeoutError } from '../../../base/core/errors.ts';
-import { Deadlines, onDeadline, Lifetime } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { TimeoutError } from '../../../core/errors.ts';
+import { Deadlines, onDeadline, Lifetime } from '../../../core/waiting/index.ts';
 import type { PooledServer } from '../server.ts';
 import { asStream, ResetTolerantSocket } from './reset-tolerant-socket.ts';
 

@@ -1,5 +1,5 @@
 import { STATUS_CODES, type IncomingMessage } from 'node:http';
-import { InvalidOptionError, isQuorateError } from '../../../base/core/errors.ts';
+import { InvalidOptionError, isQuorateError } from '../../../core/errors.ts';
 import { NoAnswerError } from '../errors.ts';
 
 /** Why the proxy has no response from a server. */

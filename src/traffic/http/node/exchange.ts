@@ -4,20 +4,20 @@
  * `host`, the state that the whole reverse proxy shares.
  */
 import { STATUS_CODES, type IncomingMessage, type InformationEvent, type ServerResponse } from 'node:http';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { RequestResult } from '../../balancer/balancer.ts';
-import { ABORTED, FAILED } from '../../balancer/layers/attempts.ts';
+import type { RequestResult } from '../../../balancer/balancer.ts';
+import { ABORTED, FAILED } from '../../../balancer/layers/attempts.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
 import { ERROR_FIELD, isFailure } from '../failed-calls.ts';
 import type { ServerLease } from '../server.ts';
-import { awaitsContinue, writeHead, writeInformation, type ResponseHead } from './response-head.ts';
-import { NO_BYTES, type UpstreamCall } from './upstream-call.ts';
 import type { ProxyFailure } from './error-page.ts';
 import { trailersOf, type HeaderFields } from './fields.ts';
 import { abortResponse, hasDisconnected, http2StreamOf, onResponseClosed } from './outgoing.ts';
 import { ProxiedRequest } from './proxied-request.ts';
 import type { ProxyHost } from './proxy-host.ts';
 import { maxForwardsOf, bodyFramingOf } from './request.ts';
+import { awaitsContinue, writeHead, writeInformation, type ResponseHead } from './response-head.ts';
+import { NO_BYTES, type UpstreamCall } from './upstream-call.ts';
 
 /** Bodies up to this size are sent as a string in the same write as the headers, which is cheaper than two writes. */
 const SMALL_BODY_BYTES = 4096;

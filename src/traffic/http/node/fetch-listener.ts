@@ -1,9 +1,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { type Report, type ReportOptions, Reporter, type Warner } from '../../../base/core/report.ts';
-import { onAbort } from '../../../base/waiting/index.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { type Report, type ReportOptions, Reporter, type Warner } from '../../../core/report.ts';
+import { onAbort } from '../../../core/waiting/index.ts';
 import { setNodeRequest } from '../node-requests.ts';
 import { toRequest } from './fetch-request.ts';
 import { sendResponse } from './fetch-response.ts';

@@ -1,6 +1,6 @@
 /** Converts incoming Node.js requests to fetch `Request` objects, for `fetchListener`. */
 import type { IncomingMessage } from 'node:http';
-import { escapeBytes, splitTarget } from '../../balancer/keys/http-request.ts';
+import { escapeBytes, splitTarget } from '../../../balancer/keys/http-request.ts';
 import type { Upload } from './upload.ts';
 
 /** A host with an optional port. Excludes characters that URL parsing would treat as credentials, a path or a query. */

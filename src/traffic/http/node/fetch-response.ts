@@ -1,7 +1,7 @@
 /** Writes the `Response` of a fetch-style handler to a Node.js HTTP/1 or HTTP/2 response, for `fetchListener`. */
 import { validateHeaderValue, type IncomingMessage, type OutgoingHttpHeaders, type ServerResponse } from 'node:http';
-import { systemClock } from '../../../base/core/system.ts';
-import { onAbort, unlessAborted, waitAtMost } from '../../../base/waiting/index.ts';
+import { systemClock } from '../../../core/system.ts';
+import { onAbort, unlessAborted, waitAtMost } from '../../../core/waiting/index.ts';
 import { http2StreamOf, type Flushable } from './outgoing.ts';
 import type { Upload } from './upload.ts';
 

@@ -1,7 +1,7 @@
 /** Helpers with which the reverse proxy validates, filters and rewrites HTTP headers and trailers. */
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { isNativePromise } from '../../../base/core/realms.ts';
-import { checkToken } from '../../balancer/keys/http-request.ts';
+import { checkToken } from '../../../balancer/keys/http-request.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { isNativePromise } from '../../../core/realms.ts';
 
 /** Headers as a flat array of alternating names and values, as in `rawHeaders`. */
 export type HeaderFields = readonly string[];

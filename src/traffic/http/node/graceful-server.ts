@@ -1,14 +1,14 @@
 import { setMaxListeners } from 'node:events';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError, TimeoutError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { onDeadline, sleep, soon, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
-import { stopOnSignals } from '../../../base/waiting/shutdown.ts';
-import { addWork } from '../../../base/waiting/work.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { ClosedError, TimeoutError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
+import { onDeadline, sleep, soon, waitAtMost, Lifetime } from '../../../core/waiting/index.ts';
+import { stopOnSignals } from '../../../core/waiting/shutdown.ts';
+import { addWork } from '../../../core/waiting/work.ts';
 
 /** Options of {@link GracefulServer}. */
 export interface GracefulServerOptions extends ReportOptions {

@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http';
 import type { Http2ServerResponse, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
 
 /**
  * A response patched by the `compression` middleware. It buffers writes until `flush`, and cannot remove `drain`

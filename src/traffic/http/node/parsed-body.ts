@@ -3,9 +3,9 @@
  * handler can still read it.
  */
 import type { IncomingMessage } from 'node:http';
-import { isBytes } from '../../../base/core/bytes.ts';
-import { tryParseJson } from '../../../base/core/json.ts';
-import type { Warner } from '../../../base/core/report.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { tryParseJson } from '../../../core/json.ts';
+import type { Warner } from '../../../core/report.ts';
 
 /** A request with the fields that body parsers add. */
 interface ParsedRequest extends IncomingMessage {

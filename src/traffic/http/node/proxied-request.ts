@@ -1,22 +1,22 @@
 import type { IncomingMessage } from 'node:http';
-import { TimeoutError } from '../../../base/core/errors.ts';
-import { isResourceExhausted } from '../../../base/core/reason.ts';
-import type { RequestResult } from '../../balancer/balancer.ts';
-import { ABORTED, ANSWERED, FAILED, serverFailureOf } from '../../balancer/layers/attempts.ts';
-import { isRefusal, REFUSAL } from '../response-times.ts';
-import type { PickView } from '../../balancer/balancer.ts';
-import type { CookiePick } from '../../balancer/layers/sessions/cookie-sessions.ts';
+import type { RequestResult } from '../../../balancer/balancer.ts';
+import type { PickView } from '../../../balancer/balancer.ts';
+import { ABORTED, ANSWERED, FAILED, serverFailureOf } from '../../../balancer/layers/attempts.ts';
+import { QueueTime } from '../../../balancer/layers/queue-time.ts';
+import type { CookiePick } from '../../../balancer/layers/sessions/cookie-sessions.ts';
+import { TimeoutError } from '../../../core/errors.ts';
+import { isResourceExhausted } from '../../../core/reason.ts';
 import { HttpAttempts, isRepeatable, type RetryableRequest } from '../attempts.ts';
 import { ERROR_FIELD, isFailure } from '../failed-calls.ts';
-import { QueueTime } from '../../balancer/layers/queue-time.ts';
+import { isRefusal, REFUSAL } from '../response-times.ts';
 import type { ServerLease } from '../server.ts';
-import { withSetCookies, type ResponseHead } from './response-head.ts';
-import { UpstreamCall, type CallListener } from './upstream-call.ts';
 import { failureOf, type ProxyFailure } from './error-page.ts';
 import { byName, filterFields, type ParsedHeaderChanges, type HeaderFields } from './fields.ts';
 import type { OpenListItem } from './open-list.ts';
 import type { ProxyHost } from './proxy-host.ts';
 import { requestHead, type BodyFraming } from './request.ts';
+import { withSetCookies, type ResponseHead } from './response-head.ts';
+import { UpstreamCall, type CallListener } from './upstream-call.ts';
 
 /**
  * One client request on its way through the reverse proxy. This class picks the server, and handles timeouts, retries

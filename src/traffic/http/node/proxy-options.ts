@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import type { ConnectionOptions } from 'node:tls';
-import type { CookieSessionsOptions } from '../../balancer/layers/sessions/cookie-sessions-options.ts';
+import type { CookieSessionsOptions } from '../../../balancer/layers/sessions/cookie-sessions-options.ts';
 import type { ServersOptions } from '../server-options.ts';
 import type { StickyOptions } from '../sticky.ts';
 import type { ErrorPage, ProxyFailure } from './error-page.ts';

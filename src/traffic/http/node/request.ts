@@ -4,8 +4,8 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { Http2ServerRequest } from 'node:http2';
-import { MalformedError } from '../../../base/core/errors.ts';
-import type { Warner } from '../../../base/core/report.ts';
+import { MalformedError } from '../../../core/errors.ts';
+import type { Warner } from '../../../core/report.ts';
 import {
   addField,
   filterFields,

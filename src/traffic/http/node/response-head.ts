@@ -1,6 +1,6 @@
 /** Forwards the status line and headers of an upstream server's response to the reverse proxy's client. */
 import type { IncomingMessage, InformationEvent, ServerResponse } from 'node:http';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
 import {
   byName,
   filterFields,

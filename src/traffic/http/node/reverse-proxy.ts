@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Http2ServerRequest, Http2ServerResponse } from 'node:http2';
 import type { Duplex } from 'node:stream';
-import type { ReadyOptions } from '../../../io/requests/ready-options.ts';
+import type { ReadyOptions } from '../../../host/requests/ready-options.ts';
 import type { FixedServers } from '../server-options.ts';
 import type { ServerStatus } from '../server.ts';
 import { ProxyHost } from './proxy-host.ts';

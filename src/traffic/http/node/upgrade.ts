@@ -2,14 +2,14 @@
 import { ServerResponse, STATUS_CODES, type IncomingMessage, type InformationEvent } from 'node:http';
 import type { Socket } from 'node:net';
 import { Writable, type Duplex } from 'node:stream';
-import { MalformedError } from '../../../base/core/errors.ts';
-import { ABORTED } from '../../balancer/layers/attempts.ts';
-import { formatHead, type ResponseHead } from './response-head.ts';
+import { ABORTED } from '../../../balancer/layers/attempts.ts';
+import { MalformedError } from '../../../core/errors.ts';
 import { isBodylessGet } from './declined-upgrade.ts';
 import { Exchange } from './exchange.ts';
 import { addField } from './fields.ts';
 import { KEEP_ALIVE_MS } from './keep-alive.ts';
 import type { ProxyHost } from './proxy-host.ts';
+import { formatHead, type ResponseHead } from './response-head.ts';
 
 /** The maximum bytes buffered from a client before the server accepts the upgrade. Few clients send any. */
 const MAX_EARLY_BYTES = 65_536;

@@ -3,9 +3,9 @@
  * leaves unread.
  */
 import type { IncomingMessage } from 'node:http';
-import type { Warner } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { waitAtMost } from '../../../base/waiting/index.ts';
+import type { Warner } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
+import { waitAtMost } from '../../../core/waiting/index.ts';
 import { restoreBody } from './parsed-body.ts';
 
 /**

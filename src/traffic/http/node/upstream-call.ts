@@ -2,13 +2,13 @@
 import { request, type ClientRequest, type IncomingMessage, type InformationEvent } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
-import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { soon } from '../../../base/waiting/index.ts';
+import { MalformedError, QuorateError } from '../../../core/errors.ts';
+import { soon } from '../../../core/waiting/index.ts';
 import type { ServerAgent } from './agents.ts';
-import { parseResponseHead, type ResponseHead } from './response-head.ts';
 import type { HeaderFields } from './fields.ts';
 import type { Flushable } from './outgoing.ts';
 import type { RequestHead } from './request.ts';
+import { parseResponseHead, type ResponseHead } from './response-head.ts';
 
 /** Receives the events of an {@link UpstreamCall}. `onEnd`, `onFailure` and `onUpgrade` are final. */
 export interface CallListener {

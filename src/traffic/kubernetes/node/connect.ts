@@ -1,9 +1,9 @@
-import { formatAddress, isLoopback } from '../../../base/core/address.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import { formatAddress, isLoopback } from '../../../core/address.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { type ReportOptions, Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
 import { checkLabel } from '../calls.ts';
 import { KubernetesClient, type ApiConnection } from '../client.ts';
 import { ServiceAccountFiles, checkCaCertificate, checkToken, tokenSource } from './credentials.ts';

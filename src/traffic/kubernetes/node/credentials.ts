@@ -1,12 +1,12 @@
 /** Reads and validates the token and CA certificate with which the client connects to the Kubernetes API server. */
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { readTextFile } from '../../../base/config/node/text-file.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError, QuorateError } from '../../../base/core/errors.ts';
-import { normalizePem } from '../../../base/core/pem.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import type { Report } from '../../../base/core/report.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError, QuorateError } from '../../../core/errors.ts';
+import { readTextFile } from '../../../core/node/text-file.ts';
+import { normalizePem } from '../../../core/pem.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import type { Report } from '../../../core/report.ts';
 
 /** Returns a token or a certificate. @param forceRefresh - whether to bypass the cached value */
 export type CredentialSource<Value> = (forceRefresh: boolean) => Value | Promise<Value>;

@@ -1,6 +1,6 @@
 import http from 'node:http';
 import https from 'node:https';
-import { HttpsClient } from '../../../io/client/https.ts';
+import { HttpsClient } from '../../../engines/client/https.ts';
 import type { ApiResponse, ApiConnection, ApiRequest } from '../client.ts';
 
 /** Sends requests to an API server. Connections are pooled per `ca`, so a rotated CA applies from the next request. */

@@ -1,9 +1,9 @@
-import { callListeners } from '../../../base/core/call-listener.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { callListeners } from '../../../core/call-listener.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../../../core/calls/policy.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
 
 /** The settings of one feature that can be switched off under high load. */
 export interface DegradableFeature {

@@ -1,13 +1,13 @@
-import { callListeners } from '../../../base/core/call-listener.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkList, checkOptionKeys } from '../../../base/core/options.ts';
-import { afterEffects } from '../../../base/core/outcome.ts';
-import { checkSignal } from '../../../base/waiting/index.ts';
+import { callListeners } from '../../../core/call-listener.ts';
+import { classifyResult, discard, returnedFailureOf } from '../../../core/calls/http-answers.ts';
+import type { CallOptions } from '../../../core/calls/policy.ts';
+import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../../../core/calls/repeating.ts';
+import { breakerVerdictOf, isFinalError, isNotYet, type Verdict } from '../../../core/calls/verdict.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkList, checkOptionKeys } from '../../../core/options.ts';
+import { afterEffects } from '../../../core/outcome.ts';
+import { checkSignal } from '../../../core/waiting/index.ts';
 import { CircuitBreaker, type BreakerState, type CircuitBreakerOptions } from '../breaker/circuit-breaker.ts';
-import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../calls/repeating.ts';
-import { classifyResult, discard, returnedFailureOf } from '../http-answers.ts';
-import type { CallOptions } from '../policy.ts';
-import { breakerVerdictOf, isFinalError, isNotYet, type Verdict } from '../verdict.ts';
 
 /** Options of {@link Failover}. */
 export interface FailoverOptions extends RepeatRules {

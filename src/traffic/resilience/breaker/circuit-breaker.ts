@@ -1,14 +1,14 @@
-import { callListeners } from '../../../base/core/call-listener.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
-import { ignoreRejection } from '../../../base/core/callback-results.ts';
-import { systemRandom, systemClock } from '../../../base/core/system.ts';
-import { exponentialMs } from '../../../base/waiting/index.ts';
-import { classifyResult, returnedFailureOf } from '../http-answers.ts';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
-import { breakerVerdictOf, type Verdict } from '../verdict.ts';
-import { CountWindow, ExtendedWindow, TimeWindow, type OutcomeWindow } from './outcome-window.ts';
+import { callListeners } from '../../../core/call-listener.ts';
+import { ignoreRejection } from '../../../core/callback-results.ts';
+import { classifyResult, returnedFailureOf } from '../../../core/calls/http-answers.ts';
+import { CountWindow, ExtendedWindow, TimeWindow, type OutcomeWindow } from '../../../core/calls/outcome-window.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../../../core/calls/policy.ts';
+import { breakerVerdictOf, type Verdict } from '../../../core/calls/verdict.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../core/options.ts';
+import { systemRandom, systemClock } from '../../../core/system.ts';
+import { exponentialMs } from '../../../core/waiting/index.ts';
 
 /**
  * The state of a circuit breaker. `closed`: calls pass. `open`: calls are refused. `half-open`: a few calls pass as

@@ -1,8 +1,8 @@
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { afterUserCode, hadNoEffect, isDefiniteRefusal } from '../../../base/core/outcome.ts';
-import { ignoreRejection, isPromise } from '../../../base/core/callback-results.ts';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
-import { isCallersMistake, isOwnLimit, quorateCauseOf } from '../verdict.ts';
+import { ignoreRejection, isPromise } from '../../../core/callback-results.ts';
+import { signalOf, type CallOptions, type Policy, type Task } from '../../../core/calls/policy.ts';
+import { isCallersMistake, isOwnLimit, quorateCauseOf } from '../../../core/calls/verdict.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { afterUserCode, hadNoEffect, isDefiniteRefusal } from '../../../core/outcome.ts';
 
 /** Computes the result to return in place of an error. */
 export type FallbackTask<T> = (error: unknown, signal: AbortSignal | undefined) => T | Promise<T>;

@@ -1,14 +1,14 @@
-import { callListeners } from '../../../base/core/call-listener.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { checkAtLeast, checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { ignoreRejection } from '../../../base/core/callback-results.ts';
-import { afterEffects } from '../../../base/core/outcome.ts';
-import { systemRandom, systemClock } from '../../../base/core/system.ts';
-import { backOffMs, recordLastError, sleep, type BackOff } from '../../../base/waiting/index.ts';
-import { classifyResult, discard, requestedWaitOf, returnedFailureOf } from '../http-answers.ts';
-import { signalOf, type CallOptions, type Policy, type Task, type RefusedError } from '../policy.ts';
-import type { RetryBudget } from '../retry-budget.ts';
-import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from './repeating.ts';
+import { callListeners } from '../../../core/call-listener.ts';
+import { ignoreRejection } from '../../../core/callback-results.ts';
+import { classifyResult, discard, requestedWaitOf, returnedFailureOf } from '../../../core/calls/http-answers.ts';
+import { signalOf, type CallOptions, type Policy, type Task, type RefusedError } from '../../../core/calls/policy.ts';
+import { canRepeat, isWorthRepeating, mayHaveBeenDone, type RepeatRules } from '../../../core/calls/repeating.ts';
+import type { RetryBudget } from '../../../core/calls/retry-budget.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { checkAtLeast, checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { afterEffects } from '../../../core/outcome.ts';
+import { systemRandom, systemClock } from '../../../core/system.ts';
+import { backOffMs, recordLastError, sleep, type BackOff } from '../../../core/waiting/index.ts';
 
 /** Options of {@link Retry}. */
 export interface RetryOptions extends RepeatRules {

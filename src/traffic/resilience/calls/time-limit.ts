@@ -1,11 +1,11 @@
-import { withCallerStack } from '../../../base/core/caller-stack.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { TimeoutError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { Deadlines, linkAbortToBody, watchTimeout } from '../../../base/waiting/index.ts';
-import { trackLastError } from '../../../base/waiting/signals.ts';
-import { signalOf, type CallOptions, type Policy } from '../policy.ts';
+import { withCallerStack } from '../../../core/caller-stack.ts';
+import { signalOf, type CallOptions, type Policy } from '../../../core/calls/policy.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { TimeoutError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
+import { Deadlines, linkAbortToBody, watchTimeout } from '../../../core/waiting/index.ts';
+import { trackLastError } from '../../../core/waiting/signals.ts';
 
 /** Options of {@link TimeLimit}. */
 export interface TimeLimitOptions {

@@ -2,8 +2,8 @@
  * Algorithms that adapt the limit of a `ConcurrencyLimiter` to the observed latency and dropped calls: `aimd`,
  * `gradient2` and `vegas`.
  */
-import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../base/core/options.ts';
-import { systemRandom } from '../../../base/core/system.ts';
+import { checkNumber, checkOptionKeys, defaultUpTo } from '../../../core/options.ts';
+import { systemRandom } from '../../../core/system.ts';
 import { LimitSearch } from './limit-search.ts';
 import { SampleFilter } from './sample-filter.ts';
 

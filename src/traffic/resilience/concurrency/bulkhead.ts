@@ -1,7 +1,7 @@
-import { OverloadedError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { holdRequest } from '../../../base/waiting/index.ts';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { signalOf, type CallOptions, type Policy, type Task } from '../../../core/calls/policy.ts';
+import { OverloadedError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { holdRequest } from '../../../core/waiting/index.ts';
 
 /** Options of {@link Bulkhead}. */
 export interface BulkheadOptions {

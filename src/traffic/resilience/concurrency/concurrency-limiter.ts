@@ -1,14 +1,14 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { OverloadedError } from '../../../base/core/errors.ts';
-import { failedBeforeSending } from '../../../base/core/network-errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { causesOf, isResourceExhausted } from '../../../base/core/reason.ts';
-import { ignoreRejection } from '../../../base/core/callback-results.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { holdRequest } from '../../../base/waiting/index.ts';
-import { classifyResult, returnedFailureOf, statusOf } from '../http-answers.ts';
-import { signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
-import { isOutOfTime, quorateCauseOf } from '../verdict.ts';
+import { ignoreRejection } from '../../../core/callback-results.ts';
+import { classifyResult, returnedFailureOf, statusOf } from '../../../core/calls/http-answers.ts';
+import { signalOf, type CallOptions, type Policy, type Task } from '../../../core/calls/policy.ts';
+import { isOutOfTime, quorateCauseOf } from '../../../core/calls/verdict.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { OverloadedError } from '../../../core/errors.ts';
+import { failedBeforeSending } from '../../../core/network-errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { causesOf, isResourceExhausted } from '../../../core/reason.ts';
+import { systemClock } from '../../../core/system.ts';
+import { holdRequest } from '../../../core/waiting/index.ts';
 import { gradient2, type ConcurrencyAlgorithm } from './algorithm.ts';
 
 /** Options of {@link ConcurrencyLimiter}. */

@@ -3,9 +3,10 @@
  * against it, and a key's "debt" is the time until its full limit is available again. A "pooled" store uses connections
  * from the user's pool, so it gets only one request at a time.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { OverloadedError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
+import { RefusedError } from '../../../core/calls/policy.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { OverloadedError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
 import {
   Deadlines,
   exponentialMs,
@@ -14,8 +15,7 @@ import {
   longLivedController,
   soon,
   unlessAborted,
-} from '../../../base/waiting/index.ts';
-import { RefusedError } from '../policy.ts';
+} from '../../../core/waiting/index.ts';
 import { DEBT_CEILING, debtAfter, allowedCalls, type Charge, type LimitStore } from './limit-store.ts';
 
 /** The store's decision on one call. */

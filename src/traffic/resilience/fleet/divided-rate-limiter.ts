@@ -1,13 +1,13 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, pickOptions } from '../../../base/core/options.ts';
-import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import type { CallOptions, Policy, Task } from '../../../core/calls/policy.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../core/options.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
 import type { LimitAlgorithm, RateRule } from '../limits/algorithm.ts';
 import { gcraWithDebt } from '../limits/gcra.ts';
 import { RateLimiter, type RateLimiterOptions, type RateLimiterStatus } from '../limits/rate-limiter.ts';
 import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.ts';
-import type { CallOptions, Policy, Task } from '../policy.ts';
 
 /** Options of {@link DividedRateLimiter}. */
 export interface DividedRateLimiterOptions extends Omit<RateLimiterOptions, 'algorithm'>, ReportOptions {

@@ -1,6 +1,6 @@
 /** An adapter that lets the `express-rate-limit` middleware keep its counts in a shared rate limiter. */
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { dateAfter, systemClock } from '../../../base/core/system.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { dateAfter, systemClock } from '../../../core/system.ts';
 import { KeyedNumbers } from '../limits/keyed-numbers.ts';
 import type { SharedRateLimiter } from './shared-rate-limiter.ts';
 

@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
 import type { RateRule } from '../limits/algorithm.ts';
 import { MAX_DEBT_MS } from '../limits/debt.ts';
 

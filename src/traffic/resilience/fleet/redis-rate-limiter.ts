@@ -1,4 +1,4 @@
-import { checkOptionKeys } from '../../../base/core/options.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
 import type { RateLimitResult } from '../limits/result.ts';
 import { RedisStore } from './redis-store.ts';
 import { SHARED_KEYS, SharedRateLimiter, type SharedRateLimiterOptions } from './shared-rate-limiter.ts';

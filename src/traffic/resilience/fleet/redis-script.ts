@@ -1,6 +1,6 @@
 /** Runs Lua scripts on the user's Redis client, with EVALSHA where possible. */
-import { reasonOf } from '../../../base/core/reason.ts';
-import { sha1 } from '../../../base/core/system.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { sha1 } from '../../../core/system.ts';
 import type { NodeRedisClient, ScriptClient } from './redis-rate-limiter.ts';
 
 type EvalShaClient = ScriptClient & { readonly evalsha: ScriptClient['eval'] };

@@ -2,8 +2,8 @@
  * The Redis storage of `RedisRateLimiter`. Each key holds the time at which its full limit is available again, and the
  * time until then is the key's "debt". A Lua script adds the cost of allowed calls to it atomically.
  */
-import { checkNumber } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
+import { checkNumber } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
 import type { RateRule } from '../limits/algorithm.ts';
 import { DEBT_CEILING, escapeKey, prefixOf, type Charge, type LimitStore } from './limit-store.ts';
 import type { RedisRateLimiterOptions } from './redis-rate-limiter.ts';

@@ -1,15 +1,15 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, pickOptions } from '../../../base/core/options.ts';
-import { Reporter } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../../../core/calls/policy.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, pickOptions } from '../../../core/options.ts';
+import { Reporter } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
 import { checkCharge, type RateRule } from '../limits/algorithm.ts';
 import { KeyedNumbers } from '../limits/keyed-numbers.ts';
 import { readRule } from '../limits/rate-limiter.ts';
 import { resultOf, type RateLimitResult, type RateLimitState } from '../limits/result.ts';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
-import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.ts';
 import { ChargeBatcher, type LimitDecision } from './charge-batcher.ts';
+import { DIVIDED_KEYS, DividedRateLimiter, type DividedRateLimiterOptions } from './divided-rate-limiter.ts';
 import { DEBT_CEILING, type LimitStore } from './limit-store.ts';
 
 /** The options that `RedisRateLimiter` and `SqlRateLimiter` share. */

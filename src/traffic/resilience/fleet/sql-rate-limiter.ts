@@ -1,6 +1,6 @@
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import type { Database } from '../../../io/sql/database.ts';
-import type { SqlTable } from '../../../io/sql/table.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import type { Database } from '../../../engines/sql/database.ts';
+import type { SqlTable } from '../../../engines/sql/table.ts';
 import { prefixOf } from './limit-store.ts';
 import { SHARED_KEYS, SharedRateLimiter, type SharedRateLimiterOptions } from './shared-rate-limiter.ts';
 import { limitTable, SqlStore } from './sql-store.ts';

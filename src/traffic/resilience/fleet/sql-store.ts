@@ -2,19 +2,19 @@
  * The SQL storage of `SqlRateLimiter`. Each row holds the time at which a key's full limit is available again, and the
  * time until then is the key's "debt". A "charge" adds the cost of one or more calls to that debt.
  */
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { sha256, systemClock } from '../../../base/core/system.ts';
-import { autocommitWrite } from '../../../io/sql/autocommit.ts';
-import type { Database, SqlDialect } from '../../../io/sql/database.ts';
-import { classifySqlError } from '../../../io/sql/errors.ts';
-import { markPrepared } from '../../../io/sql/prepared.ts';
-import type { Query, Row } from '../../../io/sql/query.ts';
-import { scopeToCall } from '../../../io/sql/pool-share.ts';
-import { statement, type Statement } from '../../../io/sql/statement.ts';
-import { MAX_NAME_LENGTH, SqlTable } from '../../../io/sql/table.ts';
-import { NOW_MICROS_SQL } from '../../../io/sql/time.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../core/report.ts';
+import { sha256, systemClock } from '../../../core/system.ts';
+import { autocommitWrite } from '../../../engines/sql/autocommit.ts';
+import type { Database, SqlDialect } from '../../../engines/sql/database.ts';
+import { classifySqlError } from '../../../engines/sql/errors.ts';
+import { scopeToCall } from '../../../engines/sql/pool-share.ts';
+import { markPrepared } from '../../../engines/sql/prepared.ts';
+import type { Query, Row } from '../../../engines/sql/query.ts';
+import { statement, type Statement } from '../../../engines/sql/statement.ts';
+import { MAX_NAME_LENGTH, SqlTable } from '../../../engines/sql/table.ts';
+import { NOW_MICROS_SQL } from '../../../engines/sql/time.ts';
 import { DEBT_CEILING, debtAfter, escapeKey, type Charge, type LimitStore } from './limit-store.ts';
 
 /**

@@ -1,4 +1,4 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
 
 /** A rate limit: `limit` calls per `windowMs`. */
 export interface RateRule {

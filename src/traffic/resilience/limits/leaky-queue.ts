@@ -1,10 +1,10 @@
-import { LinkedMap } from '../../../base/collections/linked-map.ts';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { ClosedError, OverloadedError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { Deadlines, onDeadline, timerBackup, watchTimeout, Lifetime } from '../../../base/waiting/index.ts';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../../../core/calls/policy.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { LinkedMap } from '../../../core/collections/linked-map.ts';
+import { ClosedError, OverloadedError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
+import { Deadlines, onDeadline, timerBackup, watchTimeout, Lifetime } from '../../../core/waiting/index.ts';
 import { KeyedNumbers } from './keyed-numbers.ts';
 
 /** Options of {@link LeakyQueue}. */

@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { processWarner } from '../../../base/core/report.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../policy.ts';
+import { RefusedError, signalOf, type CallOptions, type Policy, type Task } from '../../../core/calls/policy.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { processWarner } from '../../../core/report.ts';
+import { systemClock } from '../../../core/system.ts';
 import { checkCharge, type LimitAlgorithm, type RateRule } from './algorithm.ts';
 import { withDebt, type DebtAlgorithm } from './debt.ts';
 import { gcra } from './gcra.ts';

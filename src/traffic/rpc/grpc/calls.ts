@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import type { QuorateError } from '../../../base/core/errors.ts';
-import type { Report } from '../../../base/core/report.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import type { QuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
 import { BUDGET_BYTES } from '../budget.ts';
 import { CallLimit } from '../call-limit.ts';
 import type { CallMemory } from '../call-memory.ts';

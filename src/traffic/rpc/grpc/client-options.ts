@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber } from '../../../base/core/options.ts';
-import type { MemberSource } from '../../members/member-source.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber } from '../../../core/options.ts';
+import type { MemberSource } from '../../../host/members/member-source.ts';
 import type { RpcClientOptions } from '../client.ts';
 import type { CallCodec } from '../codecs.ts';
 import { checkSharedOptions, TIMEOUT_RANGE, type SharedSettings } from './server-options.ts';

@@ -1,13 +1,13 @@
 import { AsyncResource } from 'node:async_hooks';
 import { constants, type ClientHttp2Session, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
-import { callListeners } from '../../../base/core/call-listener.ts';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { QuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { isNativePromise } from '../../../base/core/realms.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { holdProcess, onAbort } from '../../../base/waiting/index.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+import { callListeners } from '../../../core/call-listener.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { QuorateError, TimeoutError } from '../../../core/errors.ts';
+import { withUnknownOutcome } from '../../../core/outcome.ts';
+import { isNativePromise } from '../../../core/realms.ts';
+import { systemClock } from '../../../core/system.ts';
+import { holdProcess, onAbort } from '../../../core/waiting/index.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import { MIN_TIMEOUT_MS, type Attempt } from '../attempts.ts';
 import { decodeOutput, type MethodCodecs } from '../codecs.ts';
 import { metadataOf } from '../header-metadata.ts';
@@ -17,8 +17,8 @@ import type { GrpcSettings } from './client-options.ts';
 import type { Connection } from './connection.ts';
 import { formatTimeout, parseStatus } from './fields.ts';
 import { frameMessage, IncomingMessages, writeMessage } from './messages.ts';
-import { errorOfEnd, errorOfHead, refusalOf } from './stream-errors.ts';
 import { OutgoingItems } from './outgoing-items.ts';
+import { errorOfEnd, errorOfHead, refusalOf } from './stream-errors.ts';
 
 /** The path, content type and codecs used to call a method. */
 export interface GrpcTarget {

@@ -1,5 +1,5 @@
-import type { QuorateError } from '../../../base/core/errors.ts';
-import { backOffMs, Lifetime } from '../../../base/waiting/index.ts';
+import type { QuorateError } from '../../../core/errors.ts';
+import { backOffMs, Lifetime } from '../../../core/waiting/index.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 
 /** The state of a client's connection to one server. */

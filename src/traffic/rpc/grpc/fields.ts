@@ -1,7 +1,7 @@
 /** Formats and parses the gRPC headers and trailers: the content type, the timeout and the status. */
 import type { IncomingHttpHeaders } from 'node:http2';
-import { MalformedError } from '../../../base/core/errors.ts';
-import { tryOrUndefined } from '../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../core/callback-results.ts';
+import { MalformedError } from '../../../core/errors.ts';
 import { PROTOBUF_TYPE } from '../codecs.ts';
 import { messageCodec } from '../protobuf/messages.ts';
 import { type GrpcStatus, type StatusDetail } from '../status.ts';

@@ -1,6 +1,6 @@
 /** The standard gRPC health checking service, `grpc.health.v1.Health`. */
-import { Feed, Lifetime } from '../../../base/waiting/index.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+import { Feed, Lifetime } from '../../../core/waiting/index.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import { PROTOBUF_TYPE } from '../codecs.ts';
 import { defineService, method, type } from '../contract.ts';
 import { messageCodec } from '../protobuf/messages.ts';

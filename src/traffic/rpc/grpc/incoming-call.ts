@@ -1,5 +1,5 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
-import { isNativePromise } from '../../../base/core/realms.ts';
+import { isNativePromise } from '../../../core/realms.ts';
 import { SMALL_BYTES } from '../budget.ts';
 import { PROTOBUF_TYPE, unsupportedTypeError, type MethodCodecs } from '../codecs.ts';
 import { streamsInput } from '../contract.ts';

@@ -1,7 +1,7 @@
 import type { Http2Session } from 'node:http2';
-import type { Cancel, Clock } from '../../../base/core/clock.ts';
-import { TimeoutError } from '../../../base/core/errors.ts';
-import { onDeadline } from '../../../base/waiting/index.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { TimeoutError } from '../../../core/errors.ts';
+import { onDeadline } from '../../../core/waiting/index.ts';
 
 /**
  * The idle time before the OS sends TCP keep-alive probes. They also work after a GOAWAY, when Node.js sends no pings.

@@ -1,4 +1,4 @@
-import type { Report } from '../../../base/core/report.ts';
+import type { Report } from '../../../core/report.ts';
 import type { OutgoingCall } from '../outgoing-call.ts';
 
 /** The size of the retry buffer, and the overhead charged per item. */

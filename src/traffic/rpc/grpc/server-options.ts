@@ -1,7 +1,7 @@
-import type { HostPort } from '../../../base/core/address.ts';
-import { checkNumber, checkOptionKeys, checkBoolean } from '../../../base/core/options.ts';
-import type { ReportOptions } from '../../../base/core/report.ts';
-import { checkListen } from '../../../io/transport/tcp/address.ts';
+import type { HostPort } from '../../../core/address.ts';
+import { checkNumber, checkOptionKeys, checkBoolean } from '../../../core/options.ts';
+import type { ReportOptions } from '../../../core/report.ts';
+import { checkListen } from '../../../transport/tcp/address.ts';
 import type { FetchHandler } from '../../http/node/fetch-listener.ts';
 import { checkMaxCalls, MAX_CALLS } from '../call-limit.ts';
 import { checkGrpcTls, type GrpcTlsOptions, type TlsContext } from './tls.ts';

@@ -1,12 +1,12 @@
 import { createServer, type Server } from 'node:http';
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { formatAddress } from '../../../base/core/address.ts';
-import { ClosedError, InvalidOptionError, TimeoutError } from '../../../base/core/errors.ts';
-import { pickOptions } from '../../../base/core/options.ts';
-import { type Report, type ReportOptions, Reporter } from '../../../base/core/report.ts';
-import { onAbort, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
-import { listen } from '../../../io/transport/tcp/address.ts';
+import { formatAddress } from '../../../core/address.ts';
+import { ClosedError, InvalidOptionError, TimeoutError } from '../../../core/errors.ts';
+import { pickOptions } from '../../../core/options.ts';
+import { type Report, type ReportOptions, Reporter } from '../../../core/report.ts';
+import { onAbort, waitAtMost, Lifetime } from '../../../core/waiting/index.ts';
+import { listen } from '../../../transport/tcp/address.ts';
 import { fetchListener } from '../../http/node/fetch-listener.ts';
 import { GracefulServer } from '../../http/node/graceful-server.ts';
 import { PROTOBUF_TYPE } from '../codecs.ts';
@@ -14,10 +14,10 @@ import { markIncomingError } from '../errors.ts';
 import { RpcServer } from '../server.ts';
 import { GrpcServerCalls } from './calls.ts';
 import { Health } from './health.ts';
-import { shareWithHttp2 } from './shared-port.ts';
 import { reflectionServices } from './reflection.ts';
 import { checkServerOptions, type GrpcServerOptions, type ServerSettings } from './server-options.ts';
 import { Http2Sessions } from './sessions.ts';
+import { shareWithHttp2 } from './shared-port.ts';
 import { checkGrpcTls, type GrpcTlsOptions } from './tls.ts';
 
 /** The state and counts of a {@link GrpcServer}. */

@@ -2,9 +2,9 @@ import { createServer, Http2ServerRequest, Http2ServerResponse } from 'node:http
 import type { IncomingHttpHeaders, ServerHttp2Session, ServerHttp2Stream, SessionOptions, Settings } from 'node:http2';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { systemRandom } from '../../../base/core/system.ts';
-import { after } from '../../../base/waiting/index.ts';
-import { namesIn } from '../../../io/transport/tcp/certificate.ts';
+import { systemRandom } from '../../../core/system.ts';
+import { after } from '../../../core/waiting/index.ts';
+import { namesIn } from '../../../transport/tcp/certificate.ts';
 import { remoteAddressOf } from '../../http/node-requests.ts';
 import { MAX_CALLS } from '../call-limit.ts';
 import { codecTypeOf } from './fields.ts';

@@ -1,8 +1,8 @@
 import type { Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { Server as TlsServer, type TLSSocket } from 'node:tls';
-import type { Clock } from '../../../base/core/clock.ts';
-import { onDeadline } from '../../../base/waiting/index.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { onDeadline } from '../../../core/waiting/index.ts';
 
 /** The start of the HTTP/2 connection preface. The method is reserved, so no HTTP/1 request starts with it. */
 const PREFACE = 'PRI ';

@@ -1,8 +1,8 @@
 /** The errors of gRPC calls that fail at the HTTP/2 level, without a `grpc-status` from the server. */
 import { constants, type ClientHttp2Stream, type IncomingHttpHeaders } from 'node:http2';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import type { Connection } from './connection.ts';
 import { codecTypeOf } from './fields.ts';
 

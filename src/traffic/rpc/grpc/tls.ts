@@ -1,10 +1,5 @@
-import { checkOptionKeys, checkOptions } from '../../../base/core/options.ts';
-import {
-  checkAuthorities,
-  checkIdentity,
-  checkSecureContext,
-  type Pem,
-} from '../../../io/transport/tcp/tls-options.ts';
+import { checkOptionKeys, checkOptions } from '../../../core/options.ts';
+import { checkAuthorities, checkIdentity, checkSecureContext, type Pem } from '../../../transport/tcp/tls-options.ts';
 
 /** The certificates of a gRPC server or client. TLS 1.2 and 1.3 are supported. */
 export interface GrpcTlsOptions {

@@ -1,8 +1,8 @@
 /** Reads and writes the bodies of RPC calls over HTTP, as web streams. */
-import { ByteCollector, readBody } from '../../../base/core/body.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { soon } from '../../../base/waiting/index.ts';
+import { ByteCollector, readBody } from '../../../core/body.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { soon } from '../../../core/waiting/index.ts';
 import type { Envelope, Framing } from '../envelopes.ts';
 import { MessageReader, type MessageLimits } from '../message-reader.ts';
 

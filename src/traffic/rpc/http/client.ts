@@ -1,12 +1,12 @@
 /** An RPC client that sends each call as an HTTP request with `fetch`. Streams are sent as newline-delimited JSON. */
-import { isOwnTimeout, withCallerStack } from '../../../base/core/caller-stack.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import type { Codec } from '../../../base/core/codec.ts';
-import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys, checkLiveList } from '../../../base/core/options.ts';
-import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { systemClock } from '../../../base/core/system.ts';
-import { Interruptible, onAbort, unlessAborted, watchTimeout } from '../../../base/waiting/index.ts';
+import { isOwnTimeout, withCallerStack } from '../../../core/caller-stack.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Codec } from '../../../core/codec.ts';
+import { ClosedError, InvalidOptionError, QuorateError, TimeoutError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys, checkLiveList } from '../../../core/options.ts';
+import { withUnknownOutcome } from '../../../core/outcome.ts';
+import { systemClock } from '../../../core/system.ts';
+import { Interruptible, onAbort, unlessAborted, watchTimeout } from '../../../core/waiting/index.ts';
 import type { Fetch } from '../../http/balanced-fetch.ts';
 import { setCallTimeout } from '../../http/failed-calls.ts';
 import {

@@ -5,7 +5,7 @@ import {
   hasGetMethod,
   splitTarget,
   type HttpRequest,
-} from '../../balancer/keys/http-request.ts';
+} from '../../../balancer/keys/http-request.ts';
 
 /** Routes requests to a group of servers. A request must match every condition that the rule sets. */
 export interface ContentRule<Group> {

@@ -1,7 +1,7 @@
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { type LogOptions, Reporter } from '../../../base/core/report.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { type LogOptions, Reporter } from '../../../core/report.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import { CallLimit } from '../call-limit.ts';
 import { JSON_TYPE } from '../codecs.ts';
 import { MessageMemory } from '../memory.ts';

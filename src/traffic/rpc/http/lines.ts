@@ -1,6 +1,6 @@
 /** Newline-delimited JSON (NDJSON), the format of RPC streams over plain HTTP. */
-import { ByteCollector } from '../../../base/core/body.ts';
-import { MalformedError, QuorateError } from '../../../base/core/errors.ts';
+import { ByteCollector } from '../../../core/body.ts';
+import { MalformedError, QuorateError } from '../../../core/errors.ts';
 import type { Framing } from '../envelopes.ts';
 import { json } from '../json.ts';
 import type { InputQuota } from '../memory.ts';

@@ -1,9 +1,9 @@
-import type { Cancel } from '../../../base/core/clock.ts';
-import { httpStatusOf } from '../../../base/core/error-meaning.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { isQuorateError } from '../../../base/core/errors.ts';
-import { after } from '../../../base/waiting/index.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { httpStatusOf } from '../../../core/error-meaning.ts';
+import { isQuorateError } from '../../../core/errors.ts';
+import type { Report } from '../../../core/report.ts';
+import { after } from '../../../core/waiting/index.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import { checkOrigin } from '../../http/cross-site.ts';
 import { COMMON_CODECS, JSON_TYPE, unsupportedTypeError } from '../codecs.ts';
 import { streamsInput, streamsOutput } from '../contract.ts';

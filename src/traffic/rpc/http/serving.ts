@@ -2,12 +2,12 @@
  * The parts of `httpHandler` that its two protocols, native HTTP and Connect, share: routing by path, and sending
  * the response.
  */
-import type { Cancel } from '../../../base/core/clock.ts';
-import { meaningOf } from '../../../base/core/error-meaning.ts';
-import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../base/core/errors.ts';
-import { retryAfterOf } from '../../../base/core/reason.ts';
-import { onAbort, watchTimeout } from '../../../base/waiting/index.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { meaningOf } from '../../../core/error-meaning.ts';
+import { InvalidOptionError, isQuorateError, type QuorateError } from '../../../core/errors.ts';
+import { retryAfterOf } from '../../../core/reason.ts';
+import { onAbort, watchTimeout } from '../../../core/waiting/index.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import { ERROR_FIELD, formatErrorField } from '../../http/failed-calls.ts';
 import { nodeRequestOf, remoteAddressOf } from '../../http/node-requests.ts';
 import type { CallLimit } from '../call-limit.ts';

@@ -1,14 +1,14 @@
 /** The wire format of quorate's native RPC protocol over HTTP: error bodies, content types and the timeout header. */
-import { readBody } from '../../../base/core/body.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import type { Codec } from '../../../base/core/codec.ts';
-import { httpStatusOf, wasNotSent } from '../../../base/core/error-meaning.ts';
-import { isQuorateError, MalformedError, QuorateError } from '../../../base/core/errors.ts';
-import { markRefusal, refusalField, withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../base/core/reason.ts';
-import type { Warner } from '../../../base/core/report.ts';
-import { parseRetryAfter } from '../../../base/core/system.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+import { readBody } from '../../../core/body.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Codec } from '../../../core/codec.ts';
+import { httpStatusOf, wasNotSent } from '../../../core/error-meaning.ts';
+import { isQuorateError, MalformedError, QuorateError } from '../../../core/errors.ts';
+import { markRefusal, refusalField, withUnknownOutcome } from '../../../core/outcome.ts';
+import { causesOf, parseWaitMs, reasonOf, retryAfterOf } from '../../../core/reason.ts';
+import type { Warner } from '../../../core/report.ts';
+import { parseRetryAfter } from '../../../core/system.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import { ERROR_FIELD, parseErrorField } from '../../http/failed-calls.ts';
 import { COMMON_CODECS, JSON_TYPE } from '../codecs.ts';
 

@@ -1,6 +1,6 @@
-import { isError } from '../../../base/core/reason.ts';
-import { isGenerator, isPromise } from '../../../base/core/callback-results.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+import { isGenerator, isPromise } from '../../../core/callback-results.ts';
+import { isError } from '../../../core/reason.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import type { CallContext } from '../call-context.ts';
 import type { Handler } from '../middleware.ts';
 

@@ -2,15 +2,15 @@
  * Server middleware that deduplicates retries: the first call with an idempotency key runs, and later calls with that
  * key get its response.
  */
-import { messagePackCodec } from '../../../base/codec/messagepack.ts';
-import { isEncodableText } from '../../../base/codec/utf8.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { crc32 } from '../../../base/core/crc32.ts';
-import { describeValue } from '../../../base/core/errors.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { checkNumber, checkOptionKeys } from '../../../base/core/options.ts';
-import { isPromise } from '../../../base/core/callback-results.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import { isPromise } from '../../../core/callback-results.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { messagePackCodec } from '../../../core/codec/messagepack.ts';
+import { isEncodableText } from '../../../core/codec/utf8.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { describeValue } from '../../../core/errors.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
 import { abortErrorOf, type CallContext, type ServedCall } from '../call-context.ts';
 import type { Middleware } from '../middleware.ts';
 import { StoredKeys, type IdempotencyStore } from './stored-keys.ts';

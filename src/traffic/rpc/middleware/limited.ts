@@ -1,6 +1,6 @@
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { isPromise } from '../../../base/core/callback-results.ts';
-import type { Policy } from '../../resilience/policy.ts';
+import { isPromise } from '../../../core/callback-results.ts';
+import type { Policy } from '../../../core/calls/policy.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
 import type { CallContext } from '../call-context.ts';
 import type { Middleware } from '../middleware.ts';
 

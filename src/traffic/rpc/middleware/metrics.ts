@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { DURATIONS_MS } from '../../../base/core/durations.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { systemClock } from '../../../base/core/system.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { DURATIONS_MS } from '../../../core/durations.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { systemClock } from '../../../core/system.ts';
 import { recorder, whenEnded, type Call, type CommonMiddleware } from '../middleware.ts';
 
 /** The counters of {@link callMetrics} for one method. */

@@ -3,13 +3,13 @@
  * adds the response afterwards. No server ever takes over a claim, so clocks decide only how long a retry waits, and
  * when a key expires.
  */
-import { messagePackCodec } from '../../../base/codec/messagepack.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import { isQuorateError, QuorateError } from '../../../base/core/errors.ts';
-import { systemRandom, systemRandomId } from '../../../base/core/system.ts';
-import { hashKey128 } from '../../../base/hashing/key.ts';
-import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../base/waiting/index.ts';
-import { RequestError } from '../../../io/requests/request.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { messagePackCodec } from '../../../core/codec/messagepack.ts';
+import { isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { systemRandom, systemRandomId } from '../../../core/system.ts';
+import { backOffMs, sleep, sleepInBackground, waitAtMost } from '../../../core/waiting/index.ts';
+import { hashKey128 } from '../../../hashing/key.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 import { abortErrorOf, type ServedCall } from '../call-context.ts';
 import { streamsOutput } from '../contract.ts';
 import { errorForCaller } from '../errors.ts';

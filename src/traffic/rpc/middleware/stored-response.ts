@@ -2,15 +2,15 @@
  * Converts the result of an RPC call to and from the form that is stored with its idempotency key, so that it can be
  * replayed to a retry.
  */
-import { NotEncodableError } from '../../../base/codec/encode-error.ts';
-import { packTypes, unpackTypes } from '../../../base/codec/value-types.ts';
-import { isBytes } from '../../../base/core/bytes.ts';
-import { isDate } from '../../../base/core/date.ts';
-import type { Outcome, QuorateError } from '../../../base/core/errors.ts';
-import { afterEffects, outcomeFields } from '../../../base/core/outcome.ts';
-import { dateAt } from '../../../base/core/system.ts';
-import { RequestError } from '../../../io/requests/request.ts';
-import { typeOf } from '../../../base/core/json-loss.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { NotEncodableError } from '../../../core/codec/encode-error.ts';
+import { packTypes, unpackTypes } from '../../../core/codec/value-types.ts';
+import { isDate } from '../../../core/date.ts';
+import type { Outcome, QuorateError } from '../../../core/errors.ts';
+import { typeOf } from '../../../core/json-loss.ts';
+import { afterEffects, outcomeFields } from '../../../core/outcome.ts';
+import { dateAt } from '../../../core/system.ts';
+import { RequestError } from '../../../host/requests/request.ts';
 
 /** A response in a form that MessagePack can hold, whatever codec the call or its retry uses. */
 export type StoredResponse =

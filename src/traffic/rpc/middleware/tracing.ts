@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import { systemRandom, systemClock } from '../../../base/core/system.ts';
+import type { Clock } from '../../../core/clock.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import { systemRandom, systemClock } from '../../../core/system.ts';
 import { recorder, rejectionReporter, whenEnded, type Call, type CommonMiddleware } from '../middleware.ts';
 import { formatTraceparent, randomId, extractParent, type TraceContext } from '../trace-context.ts';
 

@@ -1,7 +1,7 @@
-import type { Codec } from '../../../base/core/codec.ts';
-import { InvalidOptionError, isQuorateError, MalformedError } from '../../../base/core/errors.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
+import type { Codec } from '../../../core/codec.ts';
+import { InvalidOptionError, isQuorateError, MalformedError } from '../../../core/errors.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
 import { PROTOBUF_TYPE, type CallCodec, type MethodCodecs } from '../codecs.ts';
 import { protoJsonCodec } from './json/codec.ts';
 import { readMessage, withoutDefaults, type ProtoDecodeOptions, type MessageValues } from './read.ts';

@@ -1,5 +1,5 @@
 /** The exact conversions that let a handler return a database row as a Protobuf message. */
-import { isDate } from '../../../base/core/date.ts';
+import { isDate } from '../../../core/date.ts';
 import { parseInteger } from './json/string-formats.ts';
 
 /** Converts a value, such as `'42'`, to a scalar type. Returns `undefined` if the result would not be the same value. */

@@ -1,7 +1,7 @@
 /** A small Protobuf encoder and decoder for the library's own protocol messages, so that these need no `protobufjs`. */
-import type { Codec } from '../../../base/core/codec.ts';
-import { writeCount } from '../../../base/core/counts.ts';
-import { encoder } from '../../../base/core/utf8.ts';
+import type { Codec } from '../../../core/codec.ts';
+import { writeCount } from '../../../core/counts.ts';
+import { encoder } from '../../../core/utf8.ts';
 import { DELIMITED, malformedError, VARINT, WireReader } from './wire-reader.ts';
 
 /** The types that the library's own messages need. An enum is an `int32`. */

@@ -2,9 +2,9 @@
  * A Protobuf well-known type can be given either as its fields, such as `{ seconds, nanos }`, or as a native value,
  * such as a `Date`. These functions tell the two forms apart.
  */
-import { isBytes } from '../../../base/core/bytes.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { typeOf } from '../../../base/core/json-loss.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { typeOf } from '../../../core/json-loss.ts';
 import { layoutOf } from './layout.ts';
 import type { MessageValues } from './read.ts';
 import { nameOf, type MessageType } from './reflected.ts';

@@ -1,6 +1,6 @@
 /** Decodes binary Protobuf messages into plain objects, using the message types that `protobufjs` has parsed. */
-import { isBytes } from '../../../base/core/bytes.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { isPlain } from '../../../core/is-plain.ts';
 import { BYTE_ARRAY_BYTES, HeapQuota, OBJECT_BYTES } from '../heap-quota.ts';
 import { layoutOf, nestedLayoutOf, type Layout, type FieldInfo } from './layout.ts';
 import type { MessageType } from './reflected.ts';

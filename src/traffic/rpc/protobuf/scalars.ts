@@ -1,6 +1,6 @@
 /** Decoding and validation for each Protobuf scalar type, and for enums. */
-import { LONE_SURROGATE } from '../../../base/codec/utf8.ts';
-import { isBytes } from '../../../base/core/bytes.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import { LONE_SURROGATE } from '../../../core/codec/utf8.ts';
 import { isClosed, type Enum } from './reflected.ts';
 import { DELIMITED, FIXED_32, FIXED_64, VARINT, type WireReader } from './wire-reader.ts';
 

@@ -1,9 +1,9 @@
-import type { Codec } from '../../../base/core/codec.ts';
-import { InvalidOptionError } from '../../../base/core/errors.ts';
-import { isPlain } from '../../../base/core/is-plain.ts';
-import { checkOptionKeys } from '../../../base/core/options.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
-import type { SchemaResult } from '../../../base/core/standard-schema.ts';
+import type { Codec } from '../../../core/codec.ts';
+import { InvalidOptionError } from '../../../core/errors.ts';
+import { isPlain } from '../../../core/is-plain.ts';
+import { checkOptionKeys } from '../../../core/options.ts';
+import { reasonOf } from '../../../core/reason.ts';
+import type { SchemaResult } from '../../../core/standard-schema.ts';
 import { PROTOBUF_TYPE, type MethodCodecs } from '../codecs.ts';
 import {
   andThen,

@@ -1,6 +1,6 @@
-import { numberView } from '../../../base/codec/number-view.ts';
-import { decodeAscii, MIN_NATIVE_BYTES } from '../../../base/codec/utf8.ts';
-import { MalformedError } from '../../../base/core/errors.ts';
+import { numberView } from '../../../core/codec/number-view.ts';
+import { decodeAscii, MIN_NATIVE_BYTES } from '../../../core/codec/utf8.ts';
+import { MalformedError } from '../../../core/errors.ts';
 
 /** The wire types of Protobuf. */
 export const [VARINT, FIXED_64, DELIMITED, GROUP, FIXED_32] = [0, 1, 2, 3, 5];

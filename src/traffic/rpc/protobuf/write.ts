@@ -2,15 +2,15 @@
  * Encodes values as Protobuf messages. Each value is first validated against its message type, and the application's
  * own values are converted where that is exact.
  */
-import { NotEncodableError, pathTo } from '../../../base/codec/encode-error.ts';
-import { LONE_SURROGATE } from '../../../base/codec/utf8.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import { reasonOf } from '../../../base/core/reason.ts';
+import { NotEncodableError, pathTo } from '../../../core/codec/encode-error.ts';
+import { LONE_SURROGATE } from '../../../core/codec/utf8.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import { reasonOf } from '../../../core/reason.ts';
 import { toJsonText } from '../json.ts';
 import { convertScalar } from './convert.ts';
+import { FieldTypeError, refuse } from './field-type-error.ts';
 import { anyFromJson, fieldsFromJson, isNewEnumValue, scalarFromJson } from './json/from-json.ts';
 import { layoutOf, looseNameOf, type FieldInfo } from './layout.ts';
-import { FieldTypeError, refuse } from './field-type-error.ts';
 import { holdsData, isMarker, isObject, isPlainValue } from './plain-values.ts';
 import { setOwn, unknownFieldsOf, type MessageValues } from './read.ts';
 import { isMessage, type MessageType } from './reflected.ts';

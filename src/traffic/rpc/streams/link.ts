@@ -2,15 +2,15 @@
  * RPC streams over a transport, with credit-based flow control: the reader grants the sender a number of bytes, and
  * grants more as it consumes items.
  */
-import { isBytes } from '../../../base/core/bytes.ts';
-import type { Clock } from '../../../base/core/clock.ts';
-import type { Codec } from '../../../base/core/codec.ts';
-import { QuorateError } from '../../../base/core/errors.ts';
-import type { NodeId } from '../../../base/core/node-id.ts';
-import { withUnknownOutcome } from '../../../base/core/outcome.ts';
-import { isCount } from '../../../base/core/parsing.ts';
-import { trySend, type Channel } from '../../../base/core/transport.ts';
-import { Interruptible, sleepInBackground } from '../../../base/waiting/index.ts';
+import { isBytes } from '../../../core/bytes.ts';
+import type { Clock } from '../../../core/clock.ts';
+import type { Codec } from '../../../core/codec.ts';
+import { QuorateError } from '../../../core/errors.ts';
+import type { NodeId } from '../../../core/node-id.ts';
+import { withUnknownOutcome } from '../../../core/outcome.ts';
+import { isCount } from '../../../core/parsing.ts';
+import { trySend, type Channel } from '../../../core/transport.ts';
+import { Interruptible, sleepInBackground } from '../../../core/waiting/index.ts';
 import type { ServedStreams } from '../call-context.ts';
 import { sendEach } from './send-each.ts';
 

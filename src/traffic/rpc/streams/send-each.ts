@@ -1,5 +1,5 @@
-import { type Report, Reporter } from '../../../base/core/report.ts';
-import type { Interruptible } from '../../../base/waiting/index.ts';
+import { type Report, Reporter } from '../../../core/report.ts';
+import type { Interruptible } from '../../../core/waiting/index.ts';
 import { markIncomingError } from '../errors.ts';
 
 /** Whether a value is an object that `for await` can read. */

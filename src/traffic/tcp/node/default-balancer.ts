@@ -1,9 +1,9 @@
-import type { Clock } from '../../../base/core/clock.ts';
-import { observeLease, type Lease, type RequestResult, type PickView } from '../../balancer/balancer.ts';
-import { hasEqualWeights, type Member } from '../../balancer/members.ts';
-import type { SmoothMember } from '../../balancer/nginx-least-connections.ts';
-import { replaceNodes } from '../../balancer/replace-nodes.ts';
-import { SmoothWeightedRoundRobin } from '../../balancer/smooth-weighted-round-robin.ts';
+import { observeLease, type Lease, type RequestResult, type PickView } from '../../../balancer/balancer.ts';
+import { hasEqualWeights, type Member } from '../../../balancer/members.ts';
+import type { SmoothMember } from '../../../balancer/nginx-least-connections.ts';
+import { replaceNodes } from '../../../balancer/replace-nodes.ts';
+import { SmoothWeightedRoundRobin } from '../../../balancer/smooth-weighted-round-robin.ts';
+import type { Clock } from '../../../core/clock.ts';
 import { ResponseTimes } from '../../http/response-times.ts';
 import { WeightedLeastBusy } from '../../http/weighted-least-busy.ts';
 

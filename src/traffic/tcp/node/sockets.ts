@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import { canonicalIp } from '../../../base/id/ip.ts';
-import { formatProxyHeader } from '../../balancer/keys/proxy-header.ts';
+import { formatProxyHeader } from '../../../balancer/keys/proxy-header.ts';
+import { canonicalIp } from '../../../id/ip.ts';
 import { KEEP_ALIVE_MS } from '../../http/node/keep-alive.ts';
 
 /** Enables half-open connections, `TCP_NODELAY` and keep-alive on a client or server socket. */

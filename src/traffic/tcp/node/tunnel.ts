@@ -1,15 +1,15 @@
 /** Forwards one client connection of the TCP proxy to an upstream server. */
 import { connect, type Socket } from 'node:net';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { QuorateError, TimeoutError } from '../../../base/core/errors.ts';
-import { isResourceExhausted, reasonOf } from '../../../base/core/reason.ts';
-import type { Report } from '../../../base/core/report.ts';
-import { onDeadline } from '../../../base/waiting/index.ts';
-import type { Lease, PickView } from '../../balancer/balancer.ts';
-import { ABORTED, ANSWERED, AttemptTracker, serverFailureOf } from '../../balancer/layers/attempts.ts';
+import type { Lease, PickView } from '../../../balancer/balancer.ts';
+import { ABORTED, ANSWERED, AttemptTracker, serverFailureOf } from '../../../balancer/layers/attempts.ts';
+import { QueueTime } from '../../../balancer/layers/queue-time.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { QuorateError, TimeoutError } from '../../../core/errors.ts';
+import { isResourceExhausted, reasonOf } from '../../../core/reason.ts';
+import type { Report } from '../../../core/report.ts';
+import { onDeadline } from '../../../core/waiting/index.ts';
 import { createTargetResolver } from '../../health/node/checks.ts';
 import { NoAnswerError, type FailedAttempt } from '../../http/errors.ts';
-import { QueueTime } from '../../balancer/layers/queue-time.ts';
 import type { ServerPool } from '../../http/server-pool.ts';
 import type { PooledServer, ServerLease } from '../../http/server.ts';
 import { CLOSED_BY_SERVER } from './default-balancer.ts';

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
-import type { Cancel } from '../../../base/core/clock.ts';
-import { ClosedError, OverloadedError } from '../../../base/core/errors.ts';
-import { type Report, Reporter } from '../../../base/core/report.ts';
-import { onAbort, waitAtMost, Lifetime } from '../../../base/waiting/index.ts';
+import type { Cancel } from '../../../core/clock.ts';
+import { ClosedError, OverloadedError } from '../../../core/errors.ts';
+import { type Report, Reporter } from '../../../core/report.ts';
+import { onAbort, waitAtMost, Lifetime } from '../../../core/waiting/index.ts';
 import type { ServerPool } from '../../http/server-pool.ts';
 import { PROXY_NAME, createPool, resolveSettings, type TcpProxySettings, type TcpProxyOptions } from './options.ts';
 import { hasDisconnected, reset } from './sockets.ts';

@@ -1,4 +1,4 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { memoryStore } from '../../../../src/entries/coordination.ts';
 import { openStoreReplica, transact } from '../../../../src/entries/coordination/embedded.ts';
 import { openRequests, type ReplicatedLog } from '../../../../src/entries/host.ts';
@@ -13,8 +13,8 @@ import { memorySegmentFiles, openStreamsReplica } from '../../../../src/entries/
 import { CommitNode, paxosCommit, twoPhaseCommit } from '../../../../src/entries/transaction/commit.ts';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../../src/entries/zab.ts';
-import { NotLeaderError } from '../../../../src/replication/log/log-errors.ts';
-import { noopStateMachine } from '../../../replication/log/house-scenes.ts';
+import { NotLeaderError } from '../../../../src/host/log/log-errors.ts';
+import { noopStateMachine } from '../../../host/log/house-scenes.ts';
 import type { Row, Scene, Table } from '../driver.ts';
 import { CLOSED, ENGINE_FAULTS, LOCK_LOST, REFUSED } from '../faults.ts';
 import type { Trial } from '../trial.ts';

@@ -1,4 +1,4 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { MemoryTransactionStore, openCoordinator, saga } from '../../../../src/entries/transaction.ts';
 import type { Coordinator } from '../../../../src/entries/transaction.ts';
 import type { Row, Table } from '../driver.ts';

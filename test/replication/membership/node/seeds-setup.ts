@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { onAbort } from '../../../../src/base/waiting/index.ts';
+import { onAbort } from '../../../../src/core/waiting/index.ts';
 import { Membership } from '../../../../src/entries/membership.ts';
 import type { GossipTransport } from '../../../../src/entries/transport/gossip.ts';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';

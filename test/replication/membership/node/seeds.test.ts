@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { QuorateError, seededRandom } from '../../../../src/entries/core.ts';
 import { checkSeeds, Seeds } from '../../../../src/replication/membership/node/seeds.ts';
 import { catchWarnings } from '../../../support/warnings.ts';

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
 import { ZabNode } from '../../../../src/entries/zab.ts';
-import { Handshake } from '../../../../src/io/transport/stream/handshake.ts';
-import { openTcpTransportInDomain } from '../../../../src/io/transport/tcp.ts';
 import { StateService } from '../../../../src/replication/state/service.ts';
 import { nextMove } from '../../../../src/replication/state/stateful-set/decisions.ts';
 import { withinDomain } from '../../../../src/replication/state/stateful-set/set.ts';
+import { Handshake } from '../../../../src/transport/stream/handshake.ts';
+import { openTcpTransportInDomain } from '../../../../src/transport/tcp.ts';
 import { LONG_WAIT_MS, startPods, type ControllerOptions } from './controller.ts';
 
 const set = { name: 'app', domain: 'new', port: 1, initialMemberCount: 3, removeAfterMs: 5000 };

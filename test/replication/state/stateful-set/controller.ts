@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import { seededRandom } from '../../../../src/base/core/random.ts';
+import { seededRandom } from '../../../../src/core/random.ts';
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import type { NodeId, Transport } from '../../../../src/entries/core.ts';
 import type { LogNodeOptions } from '../../../../src/entries/host.ts';
@@ -11,7 +11,7 @@ import type { ZabNode } from '../../../../src/entries/zab.ts';
 import { openPod } from '../../../../src/replication/state/stateful-set/pod.ts';
 import { firstPods, type PodSet } from '../../../../src/replication/state/stateful-set/set.ts';
 import { VOLUME_ID_LENGTH, type Volume } from '../../../../src/replication/state/stateful-set/volume.ts';
-import { line, Notebook } from '../../log/log-cluster.ts';
+import { line, Notebook } from '../../../host/log/log-cluster.ts';
 
 export const ELECTION_MS = 100;
 export const MAX_PODS = 7;

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import { connectStore, type ConnectedStore } from '../../../../src/entries/coordination/node.ts';
 import { systemClock } from '../../../../src/entries/core.ts';
 import { bundledForTests } from '../../../e2e/process/bundle.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/base/core/random.ts';
+import { seededRandom } from '../../../../src/core/random.ts';
 import { budget, FIRST_SEED, isThorough } from '../../../support/budget.ts';
 import { Controller, ELECTION_MS, MAX_PODS } from './controller.ts';
 

@@ -2,7 +2,7 @@ import { readdirSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { volumeFile } from '../../../../src/replication/state/node/volume-file.ts';
-import { temporaryDirectory } from '../../../io/storage/temporary-journal.ts';
+import { temporaryDirectory } from '../../../storage/temporary-journal.ts';
 
 const founding = [...'abc'].map((digit) => digit.repeat(16));
 const volume = { id: founding[1]!, founding };

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Reporter } from '../../../../src/base/core/report.ts';
+import { Reporter } from '../../../../src/core/report.ts';
 import { capacityMetrics, Metrics } from '../../../../src/entries/metrics.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { CapacityMonitor } from '../../../../src/replication/state/capacity.ts';

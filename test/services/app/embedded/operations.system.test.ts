@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { uncaughtDuring } from '../../../replication/raft/node-cluster.ts';
 import { openApp, type AppOptions } from '../../../../src/entries/app.ts';
 import { resolveStoreChoice } from '../../../../src/tools/cli/store/choice.ts';
 import { connectTo } from '../../../../src/tools/cli/store/connect.ts';
-import { Authority } from '../../../io/transport/certificates.ts';
 import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { uncaughtDuring } from '../../../raft/node-cluster.ts';
+import { Authority } from '../../../transport/certificates.ts';
 
 const [a, b, c] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`) as [string, string, string];
 const url = `quorate://a=${a}`;

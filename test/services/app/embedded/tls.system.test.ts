@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { openApp } from '../../../../src/entries/app.ts';
-import { authority } from '../../../io/transport/tls-setup.ts';
 import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { authority } from '../../../transport/tls-setup.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-app-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));

@@ -4,6 +4,7 @@ import { connectConsul, type ConsulOptions, type Fetch } from '../../../../src/e
 import type { Clock } from '../../../../src/entries/core.ts';
 import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.ts';
 import { runCommand } from '../../../../src/tools/cli/run.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
 import {
   ACL,
   ADMIN,
@@ -14,9 +15,8 @@ import {
 } from '../../../support/servers/consul.ts';
 import type { Consul, ConsulCluster } from '../../../support/servers/consul.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
-import { Authority } from '../../../io/transport/certificates.ts';
-import { freePorts } from '../../../e2e/process/free-ports.ts';
 import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { Authority } from '../../../transport/certificates.ts';
 import { hasClusters, selectProductionCases } from '../production.ts';
 
 /** The least-privilege ACL policy from the guide. */

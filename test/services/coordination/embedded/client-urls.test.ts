@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError } from '../../../../src/base/core/errors.ts';
+import { QuorateError } from '../../../../src/core/errors.ts';
 import { ClientUrls } from '../../../../src/services/coordination/embedded/client-urls.ts';
 
 const TIMEOUT_ERROR = new QuorateError('timeout', '');

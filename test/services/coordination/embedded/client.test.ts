@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.ts';
+import { QuorateError, TimeoutError } from '../../../../src/core/errors.ts';
 import { accessOf, storeStatus } from '../../../../src/services/coordination/embedded/access.ts';
 import { toStoreClient } from '../../../../src/services/coordination/embedded/client.ts';
 import { EmbeddedEngine } from '../../../../src/services/coordination/embedded/engine.ts';

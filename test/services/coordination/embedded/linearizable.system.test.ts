@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import type { CoordinationStore, WatchEvent } from '../../../../src/entries/coordination.ts';
 import {
   checkLinearizability,

@@ -1,15 +1,15 @@
 import { expect, test, vi } from 'vitest';
-import { Reporter } from '../../../../src/base/core/report.ts';
+import { Reporter } from '../../../../src/core/report.ts';
 import { Mutex } from '../../../../src/entries/coordination.ts';
 import { storeStatus, transact } from '../../../../src/entries/coordination/embedded.ts';
-import { encodeSessionCommand } from '../../../../src/replication/sessions/session-command.ts';
+import { encodeSessionCommand } from '../../../../src/host/sessions/session-command.ts';
 import { encodeBatch } from '../../../../src/replication/state/batch.ts';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
-import { defaultMaxBytes } from '../../../../src/services/coordination/node/heap.ts';
-import { ids, StoreCluster } from './store-cluster.ts';
-import { FULL } from './quota-fixtures.ts';
 import { StoreQuota } from '../../../../src/services/coordination/embedded/quota.ts';
 import { SizeLimit } from '../../../../src/services/coordination/embedded/size-limit.ts';
+import { defaultMaxBytes } from '../../../../src/services/coordination/node/heap.ts';
+import { FULL } from './quota-fixtures.ts';
+import { ids, StoreCluster } from './store-cluster.ts';
 
 const MIB = 1024 ** 2;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
 import { budget } from '../../../support/budget.ts';
 import { StoreCluster } from './store-cluster.ts';

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { messagePackCodec } from '../../../../src/base/codec/messagepack.ts';
+import { messagePackCodec } from '../../../../src/core/codec/messagepack.ts';
 import { minBytesOf } from '../../../../src/services/coordination/embedded/result-size.ts';
 
 test("`minBytesOf` never exceeds a result's MessagePack-encoded size", async () => {

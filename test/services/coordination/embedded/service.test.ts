@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { notifyNodeFailure } from '../../../../src/host/log/node-failure.ts';
 import { StoreService } from '../../../../src/services/coordination/embedded/service.ts';
-import { notifyNodeFailure } from '../../../../src/replication/log/node-failure.ts';
 
 /** Creates the `StoreService` of follower `a`, on a mock replica at revision 5. */
 function open() {

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Reporter } from '../../../../src/base/core/report.ts';
+import { Reporter } from '../../../../src/core/report.ts';
 import { SizeLimit } from '../../../../src/services/coordination/embedded/size-limit.ts';
 
 const MIB = 1024 ** 2;

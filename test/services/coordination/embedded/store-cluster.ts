@@ -9,8 +9,8 @@ import { seededRandom, type NodeId, type Transport } from '../../../../src/entri
 import { seedNewCluster } from '../../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
-import { copyOf } from '../../../io/storage/copy.ts';
 import { SilentNetwork } from '../../../replication/state/silent-network.ts';
+import { copyOf } from '../../../storage/copy.ts';
 import { VirtualTime } from '../../../support/virtual-time.ts';
 
 export const ids: readonly NodeId[] = ['a', 'b', 'c'];

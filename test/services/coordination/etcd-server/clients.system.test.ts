@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Etcd3, EtcdLeaseInvalidError, EtcdLockFailedError } from 'etcd3';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { findProgram, isInstalled } from '../../../support/servers/installed.ts';
-import { Authority } from '../../../io/transport/certificates.ts';
 import { bundledForTests } from '../../../e2e/process/bundle.ts';
 import { freePorts } from '../../../e2e/process/free-ports.ts';
+import { findProgram, isInstalled } from '../../../support/servers/installed.ts';
 import { SLOW_POLL } from '../../../tools/cli/operator.ts';
+import { Authority } from '../../../transport/certificates.ts';
 import { NO_PROXY, EtcdClient } from './client.ts';
 
 const program = bundledForTests(['src/tools/cli/main.ts']);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { unlessAborted } from '../../../../src/core/waiting/index.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
-import { unlessAborted } from '../../../../src/base/waiting/index.ts';
 import type { Fields } from '../../../../src/services/coordination/etcd-gateway/fields.ts';
 import { toEtcdError, stoppedError } from '../../../../src/services/coordination/etcd-server/errors.ts';
 import { ProtobufFields } from '../../../../src/services/coordination/etcd-server/protobuf.ts';

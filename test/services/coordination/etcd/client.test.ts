@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { unlessAborted } from '../../../../src/base/waiting/index.ts';
+import { unlessAborted } from '../../../../src/core/waiting/index.ts';
 import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.ts';
 import { VirtualTime } from '../../../support/virtual-time.ts';
 

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { onAbort } from '../../../../src/base/waiting/index.ts';
+import { onAbort } from '../../../../src/core/waiting/index.ts';
 import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
 import { connectEtcd, type EtcdOptions, type Fetch } from '../../../../src/entries/coordination/etcd.ts';
 import { systemClock, type Clock } from '../../../../src/entries/core.ts';

@@ -2,8 +2,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { connectEtcd, type Fetch } from '../../../../src/entries/coordination/etcd.ts';
 import { enableUsers, ETCD_USER as user, startEtcd } from '../../../support/servers/etcd.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
-import { Authority } from '../../../io/transport/certificates.ts';
 import { until } from '../../../support/until.ts';
+import { Authority } from '../../../transport/certificates.ts';
 import { putViaCli } from '../put-via-cli.ts';
 
 describe.runIf(isInstalled('etcd'))('etcd with authentication', () => {

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { Mutex, ReadWriteLock, Semaphore } from '../../../../src/entries/coordination.ts';
 import { runHistory, type LockFactory } from './document-history.ts';
 import { TTL_MS, World } from './world.ts';

@@ -1,4 +1,4 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import type { CoordinationStore, Grant } from '../../../../src/entries/coordination.ts';
 import { SharedDocument } from './document.ts';
 import { TTL_MS, World, type ProcessContext } from './world.ts';

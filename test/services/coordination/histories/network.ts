@@ -1,4 +1,4 @@
-import { onAbort } from '../../../../src/base/waiting/index.ts';
+import { onAbort } from '../../../../src/core/waiting/index.ts';
 import type { StoreEngine } from '../../../../src/entries/coordination.ts';
 import { TimeoutError } from '../../../../src/entries/core.ts';
 import type { VirtualClock } from '../../../../src/entries/testing.ts';

@@ -1,4 +1,4 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import type { CoordinationStore, Grant } from '../../../../src/entries/coordination.ts';
 import { isQuorateError, seededRandom } from '../../../../src/entries/core.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';

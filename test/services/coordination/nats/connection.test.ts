@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { TimeoutError } from '../../../../src/base/core/errors.ts';
-import { Reporter } from '../../../../src/base/core/report.ts';
+import { TimeoutError } from '../../../../src/core/errors.ts';
+import { Reporter } from '../../../../src/core/report.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { NatsLink } from '../../../../src/services/coordination/nats/connection.ts';
 import { dial } from '../../../../src/services/coordination/nats/dial.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Reporter } from '../../../../src/base/core/report.ts';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { Reporter } from '../../../../src/core/report.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import type { NatsEngineOptions } from '../../../../src/services/coordination/nats/engine.ts';
 import { FakeNatsBuckets } from '../../../support/servers/fake-nats-buckets.ts';

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { QuorateError, TimeoutError } from '../../../../src/base/core/errors.ts';
-import { Reporter } from '../../../../src/base/core/report.ts';
+import { QuorateError, TimeoutError } from '../../../../src/core/errors.ts';
+import { Reporter } from '../../../../src/core/report.ts';
+import { postgresError, isCollision, needsSchemaSetup } from '../../../../src/engines/sql/postgres-errors.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { createPool, type PoolOptions } from '../../../../src/services/coordination/postgres/connections.ts';
-import { postgresError, isCollision, needsSchemaSetup } from '../../../../src/io/sql/postgres-errors.ts';
-import { createLazyQuery } from '../../../../src/services/coordination/postgres/user-pool.ts';
 import { StatementRunner } from '../../../../src/services/coordination/postgres/statements.ts';
+import { createLazyQuery } from '../../../../src/services/coordination/postgres/user-pool.ts';
 
 const { signal } = new AbortController();
 const failure = (code: string, message = 'refused'): Error => Object.assign(new Error(message), { code });

@@ -14,9 +14,9 @@ import {
   startReplicated,
   type PostgresServer,
 } from '../../../support/servers/postgres.ts';
-import { Authority } from '../../../io/transport/certificates.ts';
 import { until } from '../../../support/until.ts';
 import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { Authority } from '../../../transport/certificates.ts';
 import { hasClusters, selectProductionCases } from '../production.ts';
 import { putViaCli } from '../put-via-cli.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { Reporter } from '../../../../src/base/core/report.ts';
+import { Reporter } from '../../../../src/core/report.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
-import { wrapUserQuery } from '../../../../src/services/coordination/postgres/user-pool.ts';
 import { StoreTables } from '../../../../src/services/coordination/postgres/tables.ts';
+import { wrapUserQuery } from '../../../../src/services/coordination/postgres/user-pool.ts';
 
 const ROW = { is_there: true, format: 1, incarnation: '1', revision: '5' };
 const failure = (code: string): Error => Object.assign(new Error('no replica identity'), { code });

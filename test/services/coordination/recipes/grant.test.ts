@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import {
   createStore,
   Election,
@@ -8,7 +9,6 @@ import {
   type CoordinationStore,
   type LockOptions,
 } from '../../../../src/entries/coordination.ts';
-import { sleep } from '../../../../src/base/waiting/index.ts';
 import { Owners } from '../owners.ts';
 
 describe('a grant', () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { seededRandom } from '../../../../src/base/core/random.ts';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { seededRandom } from '../../../../src/core/random.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { Election, NodeNumbers, Registry, Tasks } from '../../../../src/entries/coordination.ts';
 import { StoreCluster } from '../embedded/store-cluster.ts';
 import { Owners } from '../owners.ts';

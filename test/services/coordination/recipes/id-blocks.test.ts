@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { IdBlocks, NodeNumbers } from '../../../../src/entries/coordination.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
-import { MIN_RESTORED_INDEX } from '../../../../src/replication/log/restored-index.ts';
+import { MIN_RESTORED_INDEX } from '../../../../src/host/log/restored-index.ts';
 import { Owners } from '../owners.ts';
 
 const unavailable = (): Promise<never> => Promise.reject(new QuorateError('unavailable', 'the network is down'));

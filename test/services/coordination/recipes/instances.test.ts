@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { encoder } from '../../../../src/core/utf8.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import type { WatchEvent } from '../../../../src/entries/coordination.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
-import { encoder } from '../../../../src/base/core/utf8.ts';
 import { StoredEntry } from '../../../../src/services/coordination/entry.ts';
 import { Instances } from '../../../../src/services/coordination/recipes/instances.ts';
 import { createEndpointFeed } from '../../../../src/services/coordination/recipes/registry-endpoints.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { LeastOutstanding } from '../../../../src/entries/balancer.ts';
 import { followEndpoints } from '../../../../src/entries/balancer/layers.ts';
 import { memoryStore, Registry, unavailableError } from '../../../../src/entries/coordination.ts';

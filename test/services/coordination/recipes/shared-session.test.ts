@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import { Mutex, Semaphore, type CoordinationStore } from '../../../../src/entries/coordination.ts';
 import { awaitSession } from '../../../../src/services/coordination/recipes/shared-session.ts';
 import { Owners } from '../owners.ts';

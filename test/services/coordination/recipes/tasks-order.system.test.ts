@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { Tasks, type CoordinationStore, type Task } from '../../../../src/entries/coordination.ts';
 import { seededRandom } from '../../../../src/entries/core.ts';
 import { FIRST_SEED } from '../../../support/budget.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { Fence, type Fenced, type Task } from '../../../../src/entries/coordination.ts';
 import { reasonOf, seededRandom } from '../../../../src/entries/core.ts';
 import { skewedClock, YEAR_MS } from '../../../support/skewed-clock.ts';

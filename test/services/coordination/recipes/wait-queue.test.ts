@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { forwardLastError } from '../../../../src/base/waiting/index.ts';
+import { forwardLastError } from '../../../../src/core/waiting/index.ts';
 import { WaitQueue, type Waiter } from '../../../../src/services/coordination/recipes/wait-queue.ts';
 
 it('a call that gives up is rejected and removed before the owner of the queue is told', () => {

@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { Reporter } from '../../../../src/base/core/report.ts';
-import { parseRedisAddress } from '../../../../src/io/redis/address.ts';
-import type { RedisClient } from '../../../../src/io/redis/connection.ts';
+import { Reporter } from '../../../../src/core/report.ts';
+import { parseRedisAddress } from '../../../../src/engines/redis/address.ts';
+import type { RedisClient } from '../../../../src/engines/redis/connection.ts';
+import { redisError } from '../../../../src/engines/redis/errors.ts';
+import { Sentinels } from '../../../../src/engines/redis/sentinels.ts';
 import { RedisEngine } from '../../../../src/services/coordination/redis/engine.ts';
-import { redisError } from '../../../../src/io/redis/errors.ts';
-import { Sentinels } from '../../../../src/io/redis/sentinels.ts';
 import { VirtualTime } from '../../../support/virtual-time.ts';
 
 const CLUSTER = 'redis+cluster://a:1';

@@ -1,11 +1,11 @@
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { markAsMaintenance, isMaintenance } from '../../../../src/engines/client/engine-calls.ts';
+import { QuorateError } from '../../../../src/entries/core.ts';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
-import { markAsMaintenance, isMaintenance } from '../../../../src/io/client/engine-calls.ts';
 import { SqlStoreEngine } from '../../../../src/services/coordination/sql/engine.ts';
 import { sendBatch } from '../../../../src/services/coordination/sql/send-batch.ts';
-import { QuorateError } from '../../../../src/entries/core.ts';
 
 function open() {
   const handle = new DatabaseSync(':memory:');

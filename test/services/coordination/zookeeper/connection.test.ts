@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
-import { TimeoutError } from '../../../../src/base/core/errors.ts';
+import { TimeoutError } from '../../../../src/core/errors.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { Connection } from '../../../../src/services/coordination/zookeeper/connection.ts';
 

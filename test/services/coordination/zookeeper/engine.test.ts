@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Reporter } from '../../../../src/base/core/report.ts';
+import { Reporter } from '../../../../src/core/report.ts';
 import { Mutex, type CoordinationStore } from '../../../../src/entries/coordination.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { ZooKeeperEngine } from '../../../../src/services/coordination/zookeeper/engine.ts';

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { Reporter } from '../../../../src/base/core/report.ts';
+import { Reporter } from '../../../../src/core/report.ts';
 import type { CoordinationStore } from '../../../../src/entries/coordination.ts';
 import { connectZooKeeper, type ZooKeeperOptions } from '../../../../src/entries/coordination/zookeeper.ts';
 import { systemClock, type Clock } from '../../../../src/entries/core.ts';

@@ -6,13 +6,13 @@ import { systemClock, type Clock } from '../../../../src/entries/core.ts';
 import { type CountedPlace, type DisruptedPlace } from '../../../../src/entries/testing.ts';
 import { loadZooKeeper, type Client } from '../../../../src/services/coordination/zookeeper/load.ts';
 import { runCommand } from '../../../../src/tools/cli/run.ts';
+import { freePorts } from '../../../e2e/process/free-ports.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
 import { startZooKeeper, startZooKeeperCluster, statusOf } from '../../../support/servers/zookeeper.ts';
 import type { ZooKeeper, ZooKeeperCluster } from '../../../support/servers/zookeeper.ts';
-import { Authority } from '../../../io/transport/certificates.ts';
-import { freePorts } from '../../../e2e/process/free-ports.ts';
 import { until } from '../../../support/until.ts';
 import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
+import { Authority } from '../../../transport/certificates.ts';
 import { hasClusters, selectProductionCases } from '../production.ts';
 
 const addressOf = (...servers: readonly ZooKeeper[]): string => servers.map(({ port }) => `127.0.0.1:${port}`).join();

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import { Jobs } from '../../../../src/entries/jobs.ts';
 import { openTestCluster, openTestState } from '../../../../src/entries/state/testing.ts';
 import { EmbeddedEngine } from '../../../../src/services/jobs/embedded/engine.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { nextRandom, seedRandom } from '../../../../src/base/core/random.ts';
+import { nextRandom, seedRandom } from '../../../../src/core/random.ts';
 import type { JobEngine, JobLimits, Settlement } from '../../../../src/entries/jobs.ts';
 import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
-import { indexAfterRestore } from '../../../../src/replication/log/restored-index.ts';
+import { indexAfterRestore } from '../../../../src/host/log/restored-index.ts';
 import { isEmpty } from '../../../../src/replication/state/store.ts';
 import { budget, seedsFor } from '../../../support/budget.ts';
 import { KEPT_WHEN_FULL, keptWhenFull } from '../full-engine.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { systemClock } from '../../../../src/base/core/system.ts';
+import { systemClock } from '../../../../src/core/system.ts';
 import type { NewJob } from '../../../../src/entries/jobs.ts';
 import { connectRedisJobs } from '../../../../src/entries/jobs/redis.ts';
 import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.ts';

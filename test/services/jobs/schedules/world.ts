@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { seededRandom, type Clock, type QuorateError } from '../../../../src/entries/core.ts';
 import { Jobs, type JobEngine, type QueueOptions } from '../../../../src/entries/jobs.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';

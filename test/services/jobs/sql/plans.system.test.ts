@@ -1,11 +1,11 @@
 import pg from 'pg';
 import postgres from 'postgres';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { connectionOf } from '../../../../src/engines/sql/orm-connection.ts';
+import { markPrepared } from '../../../../src/engines/sql/prepared.ts';
 import { systemClock } from '../../../../src/entries/core.ts';
 import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.ts';
 import { postgresDatabase } from '../../../../src/entries/sql.ts';
-import { connectionOf } from '../../../../src/io/sql/orm-connection.ts';
-import { markPrepared } from '../../../../src/io/sql/prepared.ts';
 import type { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.ts';
 import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';

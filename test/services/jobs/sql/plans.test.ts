@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { hasPrepareMark } from '../../../../src/io/sql/prepared.ts';
-import { raw, sql } from '../../../../src/io/sql/template.ts';
+import { hasPrepareMark } from '../../../../src/engines/sql/prepared.ts';
+import { raw, sql } from '../../../../src/engines/sql/template.ts';
 import { opaqueParam, PlanCache } from '../../../../src/services/jobs/sql/plans.ts';
 import type { JobSession } from '../../../../src/services/jobs/sql/session.ts';
 

@@ -1,11 +1,11 @@
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { sqliteQuery } from '../../../../src/engines/sql/sqlite-query.ts';
+import { systemClock } from '../../../../src/entries/core.ts';
 import { Jobs } from '../../../../src/entries/jobs.ts';
 import { memoryJobs } from '../../../../src/entries/jobs/embedded.ts';
 import { sqlJobs } from '../../../../src/entries/jobs/sql.ts';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
-import { sqliteQuery } from '../../../../src/io/sql/sqlite-query.ts';
-import { systemClock } from '../../../../src/entries/core.ts';
 import { until } from '../../../support/until.ts';
 import { onSqlite } from '../../transaction/databases.ts';
 import { ModelEngine } from '../model-engine.ts';

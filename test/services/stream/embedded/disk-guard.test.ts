@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { TimeoutError } from '../../../../src/base/core/errors.ts';
+import { TimeoutError } from '../../../../src/core/errors.ts';
 import { DiskGuard } from '../../../../src/services/stream/embedded/disk-guard.ts';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 

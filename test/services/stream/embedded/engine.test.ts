@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { NotLeaderError } from '../../../../src/replication/log/log-errors.ts';
+import { NotLeaderError } from '../../../../src/host/log/log-errors.ts';
 import { drive } from '../../jobs/drive.ts';
 import { bareMember } from './bare-member.ts';
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import type { StreamInfo } from '../../../../src/entries/stream.ts';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.ts';
-import { append, definition, readAll, record, World } from './world.ts';
 import { ids, openClusterStream, SMALL } from './files-fixtures.ts';
+import { append, definition, readAll, record, World } from './world.ts';
 
 describe('segment files on a single member', () => {
   it('restores the records, versions, ids and sizes of every partition from a snapshot', async () => {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import { RECLAIM_MS } from '../../../../src/services/stream/embedded/service.ts';
 import { budget } from '../../../support/budget.ts';
-import { append, record } from './world.ts';
 import { ids, openClusterStream } from './files-fixtures.ts';
+import { append, record } from './world.ts';
 
 describe('segment files on a single member', () => {
   it.each([0, 1, 2, 3, 4, 5, 6])('loses no records after a power failure at step %d of a snapshot', async (step) => {

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { Reporter } from '../../../../src/base/core/report.ts';
+import { Reporter } from '../../../../src/core/report.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import {
   runMaintenance,

@@ -70,7 +70,7 @@ export const embeddedStreamMutants: readonly Mutant[] = [
   {
     name: 'verifies only record headers',
     suite: 'test/services/stream/embedded/repairs.test.ts',
-    file: 'io/driver/record-files.ts',
+    file: 'storage/record-files.ts',
     find: 'hasValidChecksum(bytes, body, end, BODY_SEED)',
     replace: 'true',
   },

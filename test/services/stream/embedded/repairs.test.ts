@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { manifestsIn } from '../../../../src/io/driver/record-files.ts';
 import type { SegmentFiles } from '../../../../src/services/stream/embedded/files.ts';
 import { REPAIR_INTERVAL_MS } from '../../../../src/services/stream/embedded/repairs.ts';
 import type { StreamDefinition } from '../../../../src/services/stream/engine.ts';
+import { manifestsIn } from '../../../../src/storage/record-files.ts';
 import { unavailable } from '../../jobs/world.ts';
 import { bareMember } from './bare-member.ts';
 import { ids, openClusterStream } from './files-fixtures.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { nextRandom, seedRandom } from '../../../../src/base/core/random.ts';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { nextRandom, seedRandom } from '../../../../src/core/random.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import type { StreamEngine, StreamInfo } from '../../../../src/entries/stream.ts';
 import { budget, FIRST_SEED } from '../../../support/budget.ts';
 import { append, definition, readAll, record, World } from './world.ts';

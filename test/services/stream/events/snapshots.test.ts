@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { crc32 } from '../../../../src/base/core/crc32.ts';
-import { resetWarnings } from '../../../../src/base/core/report.ts';
+import { crc32 } from '../../../../src/core/crc32.ts';
+import { resetWarnings } from '../../../../src/core/report.ts';
 import { Aggregate, storeSnapshots, type SnapshotStore } from '../../../../src/entries/stream.ts';
 import { StateCopy } from '../../../../src/services/stream/events/state-copy.ts';
 import { parseState, serializeState } from '../../../../src/services/stream/events/state-text.ts';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { connectClient, Connection } from '../../../../src/services/stream/kafka/connection.ts';
 import { fromKafka } from '../../../../src/services/stream/kafka/errors.ts';

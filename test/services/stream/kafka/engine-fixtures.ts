@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { sleep, sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleep, sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import type { Assignment } from '../../../../src/entries/stream.ts';
 import { kafkaStreams } from '../../../../src/entries/stream/kafka.ts';
-import { addCodecs } from '../../../../src/services/stream/kafka/codecs.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
+import { addCodecs } from '../../../../src/services/stream/kafka/codecs.ts';
 import { drive } from '../../jobs/drive.ts';
 import { FakeKafka, protocolError } from './fake-kafka.ts';
 

@@ -1,4 +1,4 @@
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import type { Broker, ProducingBroker } from '../../../../src/services/stream/kafka/messages.ts';
 import type { FakeKafka } from './fake-kafka.ts';
 

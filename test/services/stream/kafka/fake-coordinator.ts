@@ -1,4 +1,4 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import type { KafkaConnection } from '../../../../src/entries/stream/kafka.ts';
 import type { Address, BrokerFactory, GroupBroker } from '../../../../src/services/stream/kafka/broker-link.ts';
 import type { FakeKafka } from './fake-kafka.ts';

@@ -1,5 +1,5 @@
 import { describe, expect } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import type { Assignment, GroupMember } from '../../../../src/entries/stream.ts';
 import { range } from '../../jobs/world.ts';
 import { test } from './engine-fixtures.ts';

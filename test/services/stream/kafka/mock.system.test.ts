@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, it, vi, type ExpectStatic } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../../src/entries/core.ts';
 import { sqliteDatabase } from '../../../../src/entries/sql.ts';
 import type {

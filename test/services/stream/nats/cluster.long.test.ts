@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { retryTemporary } from '../../../../src/base/waiting/index.ts';
+import { retryTemporary } from '../../../../src/core/waiting/index.ts';
 import { connectNats } from '../../../../src/entries/coordination/nats.ts';
 import { systemClock } from '../../../../src/entries/core.ts';
 import type { Stream } from '../../../../src/entries/stream.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Reporter } from '../../../../src/core/report.ts';
 import { memoryStore } from '../../../../src/entries/coordination.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { streamEngineCases, VirtualClock } from '../../../../src/entries/testing.ts';
 import { connectNatsStreams } from '../../../../src/services/stream/nats/connect.ts';
-import { Reporter } from '../../../../src/base/core/report.ts';
 import { NatsStreamEngine } from '../../../../src/services/stream/nats/engine.ts';
 import {
   dataOfSize,

@@ -1,10 +1,10 @@
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { SqlSession } from '../../../../src/engines/sql/session.ts';
+import { borrowConnections } from '../../../../src/engines/sql/table-access.ts';
 import { memoryStore } from '../../../../src/entries/coordination.ts';
 import { sqliteDatabase, type Database } from '../../../../src/entries/sql.ts';
 import { Aggregate, Streams } from '../../../../src/entries/stream.ts';
-import { borrowConnections } from '../../../../src/io/sql/table-access.ts';
-import { SqlSession } from '../../../../src/io/sql/session.ts';
 import type { Append, StreamInfo } from '../../../../src/services/stream/engine.ts';
 import { appendInOneStatement } from '../../../../src/services/stream/sql/append-postgres.ts';
 import { appendPending } from '../../../../src/services/stream/sql/append.ts';

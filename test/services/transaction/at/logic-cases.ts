@@ -1,7 +1,7 @@
 import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { seededRandom } from '../../../../src/base/core/random.ts';
+import { seededRandom } from '../../../../src/core/random.ts';
 import { AtBranches, mysqlDatabase, postgresDatabase, type Database } from '../../../../src/entries/transaction.ts';
 import { isThorough, seedsFor } from '../../../support/budget.ts';
 import type { DatabaseFixture } from '../databases.ts';

@@ -1,7 +1,7 @@
 import { createPool, type PoolOptions } from 'mysql2/promise';
 import pg from 'pg';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { systemClock } from '../../../../src/base/core/system.ts';
+import { systemClock } from '../../../../src/core/system.ts';
 import {
   AtBranches,
   mysqlDatabase,

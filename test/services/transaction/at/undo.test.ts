@@ -1,6 +1,6 @@
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { processWarner } from '../../../../src/base/core/report.ts';
+import { processWarner } from '../../../../src/core/report.ts';
 import { AtBranches, sqliteDatabase } from '../../../../src/entries/transaction.ts';
 import { readChanges } from '../../../../src/services/transaction/at/changes.ts';
 import type { Dialect } from '../../../../src/services/transaction/at/dialect.ts';

@@ -5,8 +5,8 @@ import {
   twoPhaseCommit,
   type AnyCommitProtocol,
 } from '../../../../src/entries/transaction/commit.ts';
-import { openRequests } from '../../../../src/io/requests/request.ts';
-import { groupChannelName } from '../../../../src/io/driver/group.ts';
+import { groupChannelName } from '../../../../src/host/driver/group.ts';
+import { openRequests } from '../../../../src/host/requests/request.ts';
 import { openAll, type Cluster } from './cluster.ts';
 
 const participants = ['a', 'b'];

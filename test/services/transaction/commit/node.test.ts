@@ -1,7 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { uncaughtDuring } from '../../../replication/raft/node-cluster.ts';
-import { openRequests } from '../../../../src/entries/host.ts';
 import { ClosedError } from '../../../../src/entries/core.ts';
+import { openRequests } from '../../../../src/entries/host.ts';
 import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import {
   CommitNode,
@@ -11,6 +10,7 @@ import {
   twoPhaseCommit,
   type AnyCommitProtocol,
 } from '../../../../src/entries/transaction/commit.ts';
+import { uncaughtDuring } from '../../../raft/node-cluster.ts';
 import { Cluster } from './cluster.ts';
 
 describe('a CommitNode running two-phase commit', () => {

@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.ts';
 import { DeferredCreation } from '../../../../src/services/transaction/coordinator/deferred-creation.ts';

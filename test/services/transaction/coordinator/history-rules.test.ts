@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { FinalError, saga, type SagaStep } from '../../../../src/entries/transaction.ts';
 import { asBuiltIn, type BranchKind } from '../../../../src/services/transaction/branch.ts';

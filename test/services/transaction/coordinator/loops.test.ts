@@ -1,14 +1,14 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.ts';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { resetWarnings } from '../../../../src/core/report.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { seededRandom, TimeoutError } from '../../../../src/entries/core.ts';
 import { saga, type Coordinator, type StepContext, type SagaStep } from '../../../../src/entries/transaction.ts';
+import { callOf } from '../../../../src/services/transaction/branch.ts';
 import {
   withSlot,
   deduplicationKeyOf,
   eventRecordName,
 } from '../../../../src/services/transaction/coordinator/events.ts';
-import { callOf } from '../../../../src/services/transaction/branch.ts';
 import { seedsFor } from '../../../support/budget.ts';
 import { catchWarnings } from '../../../support/warnings.ts';
 import { dyingStore, Scene } from './scene.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { withUnknownOutcome } from '../../../../src/base/core/outcome.ts';
+import { withUnknownOutcome } from '../../../../src/core/outcome.ts';
 import { httpStatusOf, QuorateError } from '../../../../src/entries/core.ts';
 import { RequestError } from '../../../../src/entries/rpc.ts';
 import { FinalError, saga, type AnySaga } from '../../../../src/entries/transaction.ts';

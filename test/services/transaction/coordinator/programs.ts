@@ -1,4 +1,4 @@
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { TimeoutError, type Clock } from '../../../../src/entries/core.ts';
 import { FinalError, saga, type BranchContext, type Saga, type SagaStep } from '../../../../src/entries/transaction.ts';
 import { asBuiltIn } from '../../../../src/services/transaction/branch.ts';

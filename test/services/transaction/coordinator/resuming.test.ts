@@ -1,5 +1,5 @@
 import { beforeEach, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { FinalError, saga, type AnySaga, type SagaOptions, type Step } from '../../../../src/entries/transaction.ts';
 import { readDecision } from '../../../../src/services/transaction/decision.ts';
 import { dyingStore, Scene } from './scene.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { ClosedError, QuorateError } from '../../../../src/entries/core.ts';
 import { BranchFence, FinalError, inDatabase, saga, type Step } from '../../../../src/entries/transaction.ts';
 import { asBuiltIn, callOf } from '../../../../src/services/transaction/branch.ts';

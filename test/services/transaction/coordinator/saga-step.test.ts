@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { processWarner } from '../../../../src/base/core/report.ts';
+import { processWarner } from '../../../../src/core/report.ts';
 import { createSagaStep, type StepCall } from '../../../../src/services/transaction/coordinator/saga-step.ts';
 import type { SagaStep } from '../../../../src/services/transaction/coordinator/saga.ts';
 import { nextTurn } from '../../../support/next-turn.ts';

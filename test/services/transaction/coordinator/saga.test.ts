@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { RequestError } from '../../../../src/entries/host.ts';
 import { FinalError, saga, type Step } from '../../../../src/entries/transaction.ts';

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { QuorateError } from '../../../../src/entries/core.ts';
 import { FinalError, saga, type SagaOptions, type Step } from '../../../../src/entries/transaction.ts';
-import { RequestError } from '../../../../src/io/requests/request.ts';
+import { RequestError } from '../../../../src/host/requests/request.ts';
+import { StepErrorCodec } from '../../../../src/services/transaction/coordinator/error-codec.ts';
 import {
   effectOfError,
   isNonRetryable,
   restoredError,
   storedError,
 } from '../../../../src/services/transaction/coordinator/errors.ts';
-import { StepErrorCodec } from '../../../../src/services/transaction/coordinator/error-codec.ts';
 import { dyingStore, Scene } from './scene.ts';
 
 const declined = (fields: object) => Object.assign(new FinalError('declined'), fields);

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { QuorateError, TimeoutError } from '../../../../src/entries/core.ts';
 import {
   FinalError,

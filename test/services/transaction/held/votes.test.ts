@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import {
   FinalError,
   HeldBranches,

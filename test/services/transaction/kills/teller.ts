@@ -5,7 +5,7 @@
 import { DatabaseSync } from 'node:sqlite';
 import { createPool } from 'mysql2/promise';
 import postgres from 'postgres';
-import { sleepInBackground } from '../../../../src/base/waiting/index.ts';
+import { sleepInBackground } from '../../../../src/core/waiting/index.ts';
 import { isQuorateError, systemClock } from '../../../../src/entries/core.ts';
 import {
   AtBranches,

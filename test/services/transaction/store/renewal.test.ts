@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { Database, type SqlDialect } from '../../../../src/io/sql/database.ts';
-import { registerPool } from '../../../../src/io/sql/pools.ts';
+import { Database, type SqlDialect } from '../../../../src/engines/sql/database.ts';
+import { registerPool } from '../../../../src/engines/sql/pools.ts';
 import { renewLeases } from '../../../../src/services/transaction/store/renewal.ts';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
 

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
+import { registerPool, sharedPool } from '../../../../src/engines/sql/pools.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { Database } from '../../../../src/entries/transaction.ts';
-import { registerPool, sharedPool } from '../../../../src/io/sql/pools.ts';
 import { Admission } from '../../../../src/services/transaction/xa/admission.ts';
 
 it.each([

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
-import { findCertificateMismatch } from '../../../../src/io/transport/stream/handshake.ts';
-import { namesIn } from '../../../../src/io/transport/tcp/certificate.ts';
+import { findCertificateMismatch } from '../../../../src/transport/stream/handshake.ts';
+import { namesIn } from '../../../../src/transport/tcp/certificate.ts';
 import { der, objectId, sequence } from '../der.ts';
 import { concatenate } from '../mutate.ts';
 import type { Random } from '../random.ts';

@@ -1,6 +1,6 @@
 import { isNodeId } from '../../../../src/entries/core.ts';
-import { isChannelName } from '../../../../src/io/transport/port.ts';
-import { encodeDatagram, parseDatagram } from '../../../../src/io/transport/udp/datagram.ts';
+import { isChannelName } from '../../../../src/transport/port.ts';
+import { encodeDatagram, parseDatagram } from '../../../../src/transport/udp/datagram.ts';
 import { ensure, ensureSame, type Target } from '../target.ts';
 
 /** Fuzzes the datagrams of the UDP transport. */

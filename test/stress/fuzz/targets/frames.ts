@@ -1,4 +1,4 @@
-import { FrameParser, LENGTH_BYTES } from '../../../../src/io/transport/stream/frame.ts';
+import { FrameParser, LENGTH_BYTES } from '../../../../src/transport/stream/frame.ts';
 import { concatenate } from '../mutate.ts';
 import { Random as Draws, type Random } from '../random.ts';
 import { ensure, ensureSame, type Target } from '../target.ts';

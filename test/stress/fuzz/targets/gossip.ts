@@ -9,8 +9,8 @@ import {
   type MembershipMachineOptions,
   type MembershipMessage,
 } from '../../../../src/entries/membership.ts';
-import { encodePacket, parsePacket } from '../../../../src/io/transport/gossip/packet.ts';
-import { isChannelName } from '../../../../src/io/transport/port.ts';
+import { encodePacket, parsePacket } from '../../../../src/transport/gossip/packet.ts';
+import { isChannelName } from '../../../../src/transport/port.ts';
 import type { Random } from '../random.ts';
 import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';
 

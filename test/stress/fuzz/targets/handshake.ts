@@ -1,6 +1,6 @@
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import { isNodeId } from '../../../../src/entries/core.ts';
-import { Handshake } from '../../../../src/io/transport/stream/handshake.ts';
+import { Handshake } from '../../../../src/transport/stream/handshake.ts';
 import {
   encodeHello,
   encodeProof,
@@ -9,7 +9,7 @@ import {
   MAX_LABEL_LENGTH,
   parseHandshakeFrame,
   type Hello,
-} from '../../../../src/io/transport/stream/hello.ts';
+} from '../../../../src/transport/stream/hello.ts';
 import type { Random } from '../random.ts';
 import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.ts';
 import { mutateValue } from '../values.ts';

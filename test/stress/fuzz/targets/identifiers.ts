@@ -6,11 +6,11 @@ import {
   parseMessageId,
   type Gpid,
 } from '../../../../src/entries/id.ts';
-import { checkAddress } from '../../../../src/io/transport/tcp/address.ts';
+import { checkAddress } from '../../../../src/transport/tcp/address.ts';
 import type { Random } from '../random.ts';
 import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';
 import { parseAddress } from 'quorate/core';
-import { formatAddress } from '../../../../src/base/core/address.ts';
+import { formatAddress } from '../../../../src/core/address.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();

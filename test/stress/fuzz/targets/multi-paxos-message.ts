@@ -1,7 +1,7 @@
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import type { Codec } from '../../../../src/entries/core.ts';
-import { multiPaxosCodec } from '../../../../src/replication/paxos/multi-paxos/message-codec.ts';
-import { parseMultiPaxosMessage } from '../../../../src/replication/paxos/multi-paxos/parse.ts';
+import { multiPaxosCodec } from '../../../../src/paxos/multi-paxos/message-codec.ts';
+import { parseMultiPaxosMessage } from '../../../../src/paxos/multi-paxos/parse.ts';
 import { multiPaxosMessage } from '../multi-paxos-messages.ts';
 import { tryDecode, ensure, ensureSame, isWellFormed, type Target, type Verdict } from '../target.ts';
 import { mutateValue } from '../values.ts';

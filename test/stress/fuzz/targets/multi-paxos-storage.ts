@@ -1,10 +1,6 @@
 import type { JournalRecord } from '../../../../src/entries/core.ts';
-import type { MultiPaxosRecord } from '../../../../src/replication/paxos/multi-paxos/entry.ts';
-import {
-  decodeRecord,
-  encodeRecords,
-  snapshotHeader,
-} from '../../../../src/replication/paxos/multi-paxos/record-codec.ts';
+import type { MultiPaxosRecord } from '../../../../src/paxos/multi-paxos/entry.ts';
+import { decodeRecord, encodeRecords, snapshotHeader } from '../../../../src/paxos/multi-paxos/record-codec.ts';
 import { anyBallot, anyEntry, anyMembership } from '../multi-paxos-messages.ts';
 import { concatenate } from '../mutate.ts';
 import type { Random } from '../random.ts';

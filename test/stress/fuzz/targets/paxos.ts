@@ -11,8 +11,8 @@ import {
   type PaxosMessage,
   type PaxosRecord,
 } from '../../../../src/entries/paxos/core.ts';
-import { compareBallots } from '../../../../src/replication/paxos/ballot.ts';
-import { decodeRecord, encodeRecord } from '../../../../src/replication/paxos/single-decree/record-codec.ts';
+import { compareBallots } from '../../../../src/paxos/ballot.ts';
+import { decodeRecord, encodeRecord } from '../../../../src/paxos/single-decree/record-codec.ts';
 import { anyBallot } from '../multi-paxos-messages.ts';
 import type { Random } from '../random.ts';
 import { tryDecode, ensure, ensureSame, isWellFormed, type Target } from '../target.ts';

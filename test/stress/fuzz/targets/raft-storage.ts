@@ -1,10 +1,6 @@
 import type { JournalRecord } from '../../../../src/entries/core.ts';
 import type { RaftRecord } from '../../../../src/entries/raft.ts';
-import {
-  decodeRecord,
-  encodeRecord,
-  snapshotHeader,
-} from '../../../../src/replication/consensus/leader-log/record-codec.ts';
+import { decodeRecord, encodeRecord, snapshotHeader } from '../../../../src/raft/leader-log/record-codec.ts';
 import { concatenate } from '../mutate.ts';
 import { configuration } from '../raft-messages.ts';
 import type { Random } from '../random.ts';

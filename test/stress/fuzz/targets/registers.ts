@@ -9,8 +9,8 @@ import {
   type RegisterCommand,
   type RegisterMessage,
 } from '../../../../src/entries/paxos/core.ts';
-import { compareBallots } from '../../../../src/replication/paxos/ballot.ts';
-import { decodeRecord, encodeRecords } from '../../../../src/replication/paxos/register/journal.ts';
+import { compareBallots } from '../../../../src/paxos/ballot.ts';
+import { decodeRecord, encodeRecords } from '../../../../src/paxos/register/journal.ts';
 import type { Random } from '../random.ts';
 import { registerMessage, registerRecord } from '../register-messages.ts';
 import { tryDecode, ensure, ensureSame, type Target } from '../target.ts';

@@ -2,7 +2,7 @@ import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import type { Channel, ChannelListener } from '../../../../src/entries/core.ts';
 import { openRequests } from '../../../../src/entries/host.ts';
 import { VirtualClock } from '../../../../src/entries/testing.ts';
-import { parseEnvelope, type Envelope } from '../../../../src/io/requests/request-envelope.ts';
+import { parseEnvelope, type Envelope } from '../../../../src/host/requests/request-envelope.ts';
 import type { Random } from '../random.ts';
 import { tryDecode, ensure, ensureSame, isCount, type Target } from '../target.ts';
 import { anyValue, mutateValue } from '../values.ts';

@@ -1,6 +1,6 @@
-import { Handshake, type Verdict } from '../../../../src/io/transport/stream/handshake.ts';
-import { encodeRefusal, parseHandshakeFrame } from '../../../../src/io/transport/stream/hello.ts';
-import { createProver } from '../../../../src/io/transport/stream/prover.ts';
+import { Handshake, type Verdict } from '../../../../src/transport/stream/handshake.ts';
+import { encodeRefusal, parseHandshakeFrame } from '../../../../src/transport/stream/hello.ts';
+import { createProver } from '../../../../src/transport/stream/prover.ts';
 import { concatenate } from '../mutate.ts';
 import type { Random } from '../random.ts';
 import { ensure, type Target } from '../target.ts';

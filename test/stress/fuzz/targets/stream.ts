@@ -1,12 +1,8 @@
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
-import type {
-  ByteStream,
-  ByteStreamListener,
-  StreamConnector,
-} from '../../../../src/io/transport/stream/byte-stream.ts';
-import { encodeHello } from '../../../../src/io/transport/stream/hello.ts';
-import { StreamNode } from '../../../../src/io/transport/stream/node.ts';
-import { checkStreamOptions } from '../../../../src/io/transport/stream/options.ts';
+import type { ByteStream, ByteStreamListener, StreamConnector } from '../../../../src/transport/stream/byte-stream.ts';
+import { encodeHello } from '../../../../src/transport/stream/hello.ts';
+import { StreamNode } from '../../../../src/transport/stream/node.ts';
+import { checkStreamOptions } from '../../../../src/transport/stream/options.ts';
 import { concatenate } from '../mutate.ts';
 import type { Random } from '../random.ts';
 import { ensure, ensureSame, type Target } from '../target.ts';

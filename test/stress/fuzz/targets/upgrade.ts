@@ -1,9 +1,9 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { createServer, get, type Server } from 'node:http';
-import type { ByteStream, StreamRefusal } from '../../../../src/io/transport/stream/byte-stream.ts';
-import { Acceptor } from '../../../../src/io/transport/websocket/node/acceptor.ts';
-import { loadWs } from '../../../../src/io/transport/websocket/node/load-ws.ts';
-import { checkWebSocketOptions } from '../../../../src/io/transport/websocket/node/options.ts';
+import type { ByteStream, StreamRefusal } from '../../../../src/transport/stream/byte-stream.ts';
+import { Acceptor } from '../../../../src/transport/websocket/node/acceptor.ts';
+import { loadWs } from '../../../../src/transport/websocket/node/load-ws.ts';
+import { checkWebSocketOptions } from '../../../../src/transport/websocket/node/options.ts';
 import { FakeHttpSocket } from '../fake-socket.ts';
 import { concatenate } from '../mutate.ts';
 import type { Random } from '../random.ts';

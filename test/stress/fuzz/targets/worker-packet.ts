@@ -1,7 +1,7 @@
 import { messagePackCodec } from '../../../../src/entries/codec.ts';
 import { isNodeId } from '../../../../src/entries/core.ts';
-import { encodeHello, parseHello, type Hello } from '../../../../src/io/transport/worker/hello.ts';
-import { PacketReader, PacketWriter } from '../../../../src/io/transport/worker/packet.ts';
+import { encodeHello, parseHello, type Hello } from '../../../../src/transport/worker/hello.ts';
+import { PacketReader, PacketWriter } from '../../../../src/transport/worker/packet.ts';
 import type { Random } from '../random.ts';
 import { tryDecode, ensure, ensureSame, isCount, isWellFormed, type Target } from '../target.ts';
 import { mutateValue } from '../values.ts';

@@ -1,9 +1,9 @@
 import { NOTHING, type Decision, type NodeId } from '../../../../src/entries/core.ts';
 import { always, sometimes, type NetworkModel } from '../../../../src/entries/testing.ts';
 import { replay, type ZabOutput, type ZabState } from '../../../../src/entries/zab.ts';
-import { payloadBytes } from '../../../../src/replication/consensus/entry-size.ts';
-import type { LeaderLogCommand } from '../../../../src/replication/consensus/leader-log/commands.ts';
-import type { Entry } from '../../../../src/replication/consensus/leader-log/entry.ts';
+import { payloadBytes } from '../../../../src/host/consensus/entry-size.ts';
+import type { LeaderLogCommand } from '../../../../src/raft/leader-log/commands.ts';
+import type { Entry } from '../../../../src/raft/leader-log/entry.ts';
 import { newElection } from '../../../../src/replication/zab/state.ts';
 import { applyAtOnce, describe, FIRST_TERM, normalize, renumber, serverIds, sortById } from '../leader-log.ts';
 import {

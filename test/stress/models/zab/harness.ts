@@ -1,8 +1,8 @@
 import { NOTHING, type Effects, type Input, type Machine, type NodeId } from '../../../../src/entries/core.ts';
 import type { MachineModel } from '../../../../src/entries/testing.ts';
 import * as zab from '../../../../src/entries/zab.ts';
-import type { LeaderLogCommand } from '../../../../src/replication/consensus/leader-log/commands.ts';
-import type { LeaderLogRecord } from '../../../../src/replication/consensus/leader-log/entry.ts';
+import type { LeaderLogCommand } from '../../../../src/raft/leader-log/commands.ts';
+import type { LeaderLogRecord } from '../../../../src/raft/leader-log/entry.ts';
 import { bootstrapEntry } from '../leader-log.ts';
 
 /** An input of a `ZabMachine`. */

@@ -4,7 +4,7 @@ import { openTestApp } from 'quorate/app/testing';
 import { Mutex } from 'quorate/coordination';
 import { QuorateError, seededRandom, systemClock } from 'quorate/core';
 import { expect, it } from 'vitest';
-import { holdProcess, processHolds } from '../../../../src/base/waiting/process-hold.ts';
+import { holdProcess, processHolds } from '../../../../src/core/waiting/process-hold.ts';
 import { tearingFiles } from '../../../../src/tools/testing/app/files.ts';
 import { sleep } from './shop.ts';
 

@@ -4,8 +4,8 @@ import { EncryptedJournal } from '../../../../src/entries/storage/encrypted.ts';
 import { openFileJournal, type FileJournal } from '../../../../src/entries/storage/file.ts';
 import { MemoryJournal, MemoryStore } from '../../../../src/entries/storage/memory.ts';
 import { journalCases, type JournalPlace } from '../../../../src/entries/testing.ts';
+import { ForgetfulFileLayer } from '../../../storage/forgetful-file-layer.ts';
 import { FIRST_SEED, isThorough, seedsFor } from '../../../support/budget.ts';
-import { ForgetfulFileLayer } from '../../../io/storage/forgetful-file-layer.ts';
 import { runCases } from './run-cases.ts';
 
 const OWNER = { cluster: 'cluster', node: 'node' };

@@ -10,8 +10,8 @@ import {
   type RaftState,
 } from '../../../../src/entries/raft.ts';
 import type { MachineSetup } from '../../../../src/entries/testing.ts';
-import { SMALL_LIMITS, RandomInputs, raftElectionMessages } from '../../../replication/raft/random-inputs.ts';
-import { configurationOf, entry } from '../../../replication/raft/script.ts';
+import { SMALL_LIMITS, RandomInputs, raftElectionMessages } from '../../../raft/random-inputs.ts';
+import { configurationOf, entry } from '../../../raft/script.ts';
 
 /** A server whose journal holds a configuration and some entries. */
 function recoveredState(seed: number): RaftState {

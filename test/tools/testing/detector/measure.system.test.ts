@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FixedTimeout, type FailureDetector } from 'quorate/detector';
 import { measureDetector, type HeartbeatTrace } from 'quorate/testing';
+import { detectors } from '../../../detector/all-detectors.ts';
 import { budget } from '../../../support/budget.ts';
-import { detectors } from '../../../traffic/detector/all-detectors.ts';
 import { pollDetector } from './poller.ts';
 
 const INTERVAL = 100;

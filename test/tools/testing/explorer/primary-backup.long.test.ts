@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import * as primaryBackupModule from '../../../../src/entries/primary-backup.ts';
 import { exploreMachines } from '../../../../src/entries/testing.ts';
-import { budget, isThorough } from '../../../support/budget.ts';
 import type { ExploredPrimaryBackup } from '../../../stress/models/primary-backup-host.ts';
 import { primaryBackup, type PrimaryBackupModelOptions as Options } from '../../../stress/models/primary-backup.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
 import { plant, removeMutant, type Mutant } from '../../../support/mutants.ts';
 
 const failover: Options = {
@@ -135,7 +135,7 @@ const bugs: readonly Bug[] = [
   },
   {
     name: 'reads without asking the backups',
-    file: 'replication/consensus/leader-log/reads.ts',
+    file: 'raft/leader-log/reads.ts',
     find: 'reachedByQuorum(server, server.state.round, (peer) => peer.round)',
     replace: 'server.state.round',
     options: failover,
@@ -143,7 +143,7 @@ const bugs: readonly Bug[] = [
   },
   {
     name: 'makes an update before it has applied those of earlier epochs',
-    file: 'replication/consensus/leader-log/leader.ts',
+    file: 'raft/leader-log/leader.ts',
     find: 'state.termStartIndex = state.log.lastIndex + 1',
     replace: 'state.termStartIndex = 0',
     options: { members: 2, timeouts: 1, requests: ['update', 'update'] },

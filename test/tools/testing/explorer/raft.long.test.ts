@@ -1,7 +1,6 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import * as raftModule from '../../../../src/entries/raft.ts';
 import { exploreMachines, formatPath } from '../../../../src/entries/testing.ts';
-import { budget, isThorough } from '../../../support/budget.ts';
 import { raftRemovals } from '../../../stress/models/index.ts';
 import {
   adding,
@@ -13,6 +12,7 @@ import {
   type ExploredRaft,
   type RaftModelOptions,
 } from '../../../stress/models/raft.ts';
+import { budget, isThorough } from '../../../support/budget.ts';
 import { plant, removeMutant, type Mutant } from '../../../support/mutants.ts';
 
 function outcomes(options: RaftModelOptions): readonly string[] {
@@ -113,14 +113,14 @@ describe('the Raft machine with a planted bug', () => {
   const separately: Mutant = {
     name: 'explored - appends a configuration while another is open',
     suite: 'test/tools/testing/explorer/raft.long.test.ts',
-    file: 'replication/consensus/leader-log/membership.ts',
+    file: 'raft/leader-log/membership.ts',
     find: 'configurationIndex(state) > commitIndex || ',
     replace: '',
   };
   const tooEarly: Mutant = {
     name: 'explored - changes members before an entry of its own term is committed',
     suite: 'test/tools/testing/explorer/raft.long.test.ts',
-    file: 'replication/consensus/leader-log/membership.ts',
+    file: 'raft/leader-log/membership.ts',
     find: ' || commitIndex < termStartIndex',
     replace: '',
   };

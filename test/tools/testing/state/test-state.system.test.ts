@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { sleep } from '../../../../src/base/waiting/index.ts';
+import { sleep } from '../../../../src/core/waiting/index.ts';
 import { openTestState } from '../../../../src/entries/state/testing.ts';
 import { booking, DAY_MS } from './programs.ts';
 

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
 import { InvalidOptionError } from 'quorate/core';
 import { HealthCheckError, httpCheck, type HttpCheckOptions } from 'quorate/health/node';
-import { Authority } from '../../../io/transport/certificates.ts';
+import { Authority } from '../../../transport/certificates.ts';
 import { freePort, neverAborted, SmallServer } from './small-server.ts';
 import { nameWithTwoAddresses } from './two-addresses.ts';
 

@@ -3,7 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { isQuorateError } from 'quorate/core';
 import { HealthChecks, type HealthChecksOptions } from 'quorate/health';
 import { httpCheck, tcpCheck } from 'quorate/health/node';
-import { expectExit } from '../../../io/transport/expect-exit.ts';
+import { expectExit } from '../../../transport/expect-exit.ts';
 import { SmallServer } from './small-server.ts';
 
 /** The timeout is long enough for slow machines. Only the test of a hanging server shortens it. */

@@ -3,7 +3,7 @@ import { OverloadedError, QuorateError, TimeoutError } from 'quorate/core';
 import { Failover, type FailoverOptions } from 'quorate/resilience';
 import { RequestError } from 'quorate/rpc';
 import { VirtualClock } from 'quorate/testing';
-import { uncaughtDuring } from '../../../replication/raft/node-cluster.ts';
+import { uncaughtDuring } from '../../../raft/node-cluster.ts';
 
 class Regions {
   readonly clock = new VirtualClock();

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { OverloadedError, TimeoutError } from 'quorate/core';
 import { Bulkhead, CircuitBreaker, type CircuitBreakerOptions } from 'quorate/resilience';
 import { VirtualClock } from 'quorate/testing';
-import { uncaughtDuring } from '../../../replication/raft/node-cluster.ts';
+import { uncaughtDuring } from '../../../raft/node-cluster.ts';
 import { NaiveBreaker } from './naive-breaker.ts';
 
 function setUp(options: CircuitBreakerOptions = {}): { clock: VirtualClock; breaker: CircuitBreaker } {

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { Database, type SqlDialect } from '../../../../src/io/sql/database.ts';
+import { Database, type SqlDialect } from '../../../../src/engines/sql/database.ts';
 import { limitTable, SqlStore } from '../../../../src/traffic/resilience/fleet/sql-store.ts';
 
 /** Creates a store on a mock database, whose replies are keyed by statement prefix. */

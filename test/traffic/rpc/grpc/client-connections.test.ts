@@ -1,11 +1,12 @@
 import { constants, type ClientHttp2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Feed } from '../../../../src/base/waiting/index.ts';
+import { Feed } from '../../../../src/core/waiting/index.ts';
 import { RoundRobin } from '../../../../src/entries/balancer.ts';
 import { jsonCodec } from '../../../../src/entries/rpc.ts';
 import { grpcClient } from '../../../../src/entries/rpc/grpc.ts';
 import { VirtualClock } from '../../../../src/tools/testing/virtual-clock.ts';
+import { goAway, HEADERS, PING, RST_STREAM, SETTINGS, words } from './client-connections-fixtures.ts';
 import {
   yieldThenHang,
   serveRawHttp2,
@@ -20,7 +21,6 @@ import {
   reply,
 } from './client-scene.ts';
 import { dial, frame } from './scene.ts';
-import { goAway, HEADERS, PING, RST_STREAM, SETTINGS, words } from './client-connections-fixtures.ts';
 
 const {
   NGHTTP2_REFUSED_STREAM: REFUSED,

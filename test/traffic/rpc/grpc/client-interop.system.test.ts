@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { meaningOf } from '../../../../src/entries/core.ts';
 import { defineService, method, protobufCodec, type Metadata } from '../../../../src/entries/rpc.ts';
 import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.ts';
-import { Authority } from '../../../io/transport/certificates.ts';
+import { Authority } from '../../../transport/certificates.ts';
 import { yieldThenHang, clientOf, drain, failureOf } from './client-scene.ts';
 import { INITIAL, interop, interopRoot, ofSize, TRAILING, type Message } from './interop.ts';
 import { connectNodeServer, grpcJsServer, ourServer, type PeerServer } from './peer-servers.ts';

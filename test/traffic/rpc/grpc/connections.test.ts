@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { VirtualClock } from 'quorate/testing';
-import { tryOrUndefined } from '../../../../src/base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../../src/core/callback-results.ts';
 import { checkGrpcOptions } from '../../../../src/traffic/rpc/grpc/client-options.ts';
 import { Connections } from '../../../../src/traffic/rpc/grpc/connections.ts';
 import { serveRawHttp2, serveRawTcp } from './client-scene.ts';

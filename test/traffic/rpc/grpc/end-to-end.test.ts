@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { answerMetadata, implement, RequestError } from '../../../../src/entries/rpc.ts';
 import type { GrpcClientOptions } from '../../../../src/entries/rpc/grpc.ts';
-import { Authority } from '../../../io/transport/certificates.ts';
+import { Authority } from '../../../transport/certificates.ts';
 import { stock as protoStock } from '../protobuf/shop.ts';
 import { serveRawHttp2, clientOf, drain, failureOf, kinds } from './client-scene.ts';
 import { dial, frame, send, serve } from './scene.ts';

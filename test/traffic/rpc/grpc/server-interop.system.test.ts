@@ -5,7 +5,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { protobufCodec } from '../../../../src/entries/rpc.ts';
 import type { GrpcServerOptions } from '../../../../src/entries/rpc/grpc.ts';
 import { isThorough } from '../../../support/budget.ts';
-import { Authority } from '../../../io/transport/certificates.ts';
+import { Authority } from '../../../transport/certificates.ts';
 import { INITIAL, interopHandlers, interopRoot, ofSize, TRAILING, type Message } from './interop.ts';
 import { serve } from './scene.ts';
 

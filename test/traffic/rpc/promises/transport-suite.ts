@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { onAbort } from '../../../../src/base/waiting/index.ts';
+import { onAbort } from '../../../../src/core/waiting/index.ts';
 import { memoryStore } from '../../../../src/entries/coordination.ts';
 import { RateLimiter } from '../../../../src/entries/resilience.ts';
 import {

@@ -1,7 +1,7 @@
 import { fromBinary, fromJson, toBinary, toJson, type JsonValue } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { seededRandom } from '../../../../src/base/core/random.ts';
+import { seededRandom } from '../../../../src/core/random.ts';
 import { seedsFor } from '../../../support/budget.ts';
 import { RandomJson } from './random-json.ts';
 import { serviceRegistryOf, root, stock } from './shop.ts';

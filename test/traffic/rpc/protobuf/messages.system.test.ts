@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { MalformedError } from '../../../../src/base/core/errors.ts';
-import { stock } from './shop.ts';
+import { MalformedError } from '../../../../src/core/errors.ts';
 import { codec, values, written } from './messages-fixtures.ts';
+import { stock } from './shop.ts';
 
 it.each([
   ['messageCodec', codec],

@@ -1,6 +1,6 @@
 import protobuf from 'protobufjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { resetWarnings } from '../../../../src/base/core/report.ts';
+import { resetWarnings } from '../../../../src/core/report.ts';
 import { protobufCodec } from '../../../../src/entries/rpc.ts';
 import { catchWarnings } from '../../../support/warnings.ts';
 import { codecsOf, stock } from './shop.ts';

@@ -2,7 +2,7 @@
  * Keeps tasks in the order in which they were added. The task queue's index is sorted by due time, so tasks that are
  * due in the same millisecond also get a rank.
  */
-import { evictOldest } from '../../../../base/collections/evict.ts';
+import { evictOldest } from '../../../../core/collections/evict.ts';
 import { internalsOf } from '../../internals.ts';
 import type { CoordinationStore } from '../../store.ts';
 

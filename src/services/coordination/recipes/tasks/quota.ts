@@ -1,5 +1,5 @@
-import { OverloadedError } from '../../../../base/core/errors.ts';
-import { unlessAborted } from '../../../../base/waiting/index.ts';
+import { OverloadedError } from '../../../../core/errors.ts';
+import { unlessAborted } from '../../../../core/waiting/index.ts';
 import { retryCall } from '../../waits.ts';
 import type { TaskTable } from './table.ts';
 

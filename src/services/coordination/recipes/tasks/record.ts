@@ -1,7 +1,7 @@
-import { stringifyStored } from '../../../../base/codec/stored-json.ts';
-import { MalformedError, QuorateError } from '../../../../base/core/errors.ts';
-import { count, objectOf, oneOf, optional, parseFields, text } from '../../../../base/core/fields.ts';
-import { byteLength } from '../../../../base/core/utf8.ts';
+import { stringifyStored } from '../../../../core/codec/stored-json.ts';
+import { MalformedError, QuorateError } from '../../../../core/errors.ts';
+import { count, objectOf, oneOf, optional, parseFields, text } from '../../../../core/fields.ts';
+import { byteLength } from '../../../../core/utf8.ts';
 import type { Entry } from '../../entry.ts';
 import type { CoordinationStore } from '../../store.ts';
 import { parseObject } from '../json.ts';

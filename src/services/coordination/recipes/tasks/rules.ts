@@ -3,16 +3,16 @@
  * due-time index that tells workers when to start or check a task. A task can be split into parts (subtasks), and
  * `partsOver` counts the leading parts that have finished.
  */
-import { copyAsStored } from '../json.ts';
-import { stringifyStored } from '../../../../base/codec/stored-json.ts';
-import { isQuorateError, QuorateError } from '../../../../base/core/errors.ts';
-import { asOneCall } from '../../../../base/core/outcome.ts';
-import { reasonOf } from '../../../../base/core/reason.ts';
-import type { Report } from '../../../../base/core/report.ts';
-import { observeRetry } from '../../../../base/waiting/index.ts';
-import { decideRetry, type RetryDecision } from '../../../../base/waiting/retry-decision.ts';
-import { nullOnError } from '../../../../io/client/errors.ts';
+import { stringifyStored } from '../../../../core/codec/stored-json.ts';
+import { isQuorateError, QuorateError } from '../../../../core/errors.ts';
+import { asOneCall } from '../../../../core/outcome.ts';
+import { reasonOf } from '../../../../core/reason.ts';
+import type { Report } from '../../../../core/report.ts';
+import { observeRetry } from '../../../../core/waiting/index.ts';
+import { decideRetry, type RetryDecision } from '../../../../core/waiting/retry-decision.ts';
+import { nullOnError } from '../../../../engines/client/errors.ts';
 import { checkValue } from '../../checks.ts';
+import { copyAsStored } from '../json.ts';
 import { isFinished, isPartOf, type TaskRecord } from './record.ts';
 import type { Reminder, StoredTask, TaskTable } from './table.ts';
 

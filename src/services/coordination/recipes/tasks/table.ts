@@ -2,21 +2,21 @@
  * The storage layer of the task queue. Under the queue's prefix, `tasks/` holds the tasks, `due/` an index by due time,
  * `workers/` the live workers, and `late/` and `failed/` the markers of overdue and failed tasks.
  */
-import { stringifyStored } from '../../../../base/codec/stored-json.ts';
-import { wallForDueTimes } from '../../../../base/clock/due-time.ts';
-import { isQuorateError } from '../../../../base/core/errors.ts';
-import type { Report } from '../../../../base/core/report.ts';
-import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
-import { asOneCall, type TrackWrite } from '../../../../base/core/outcome.ts';
-import { nullOnError } from '../../../../io/client/errors.ts';
+import { wallForDueTimes } from '../../../../clock/due-time.ts';
+import { tryOrUndefined } from '../../../../core/callback-results.ts';
+import { stringifyStored } from '../../../../core/codec/stored-json.ts';
+import { isQuorateError } from '../../../../core/errors.ts';
+import { asOneCall, type TrackWrite } from '../../../../core/outcome.ts';
+import type { Report } from '../../../../core/report.ts';
+import { nullOnError } from '../../../../engines/client/errors.ts';
 import { reportUnlessOutage } from '../../background.ts';
 import { checkName, checkValue } from '../../checks.ts';
 import { countKeys } from '../../create-store.ts';
 import type { Entry } from '../../entry.ts';
 import type { CoordinationStore, Guard, ListOptions } from '../../store.ts';
 import { retryCall } from '../../waits.ts';
-import { checkTaskSize, parseRecord, type TaskRecord } from './record.ts';
 import { PositionAllocator } from './positions.ts';
+import { checkTaskSize, parseRecord, type TaskRecord } from './record.ts';
 
 /** A task with the revision at which it was read or written. */
 export interface StoredTask {

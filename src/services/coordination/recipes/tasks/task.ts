@@ -1,9 +1,9 @@
-import { parseStored, stringifyStored } from '../../../../base/codec/stored-json.ts';
-import { QuorateError } from '../../../../base/core/errors.ts';
-import { asInterruption, asRefusal, throwIfInterrupted } from '../../../../base/core/interruption.ts';
-import { checkList, checkNumber } from '../../../../base/core/options.ts';
-import { asOneCall } from '../../../../base/core/outcome.ts';
-import { linkAbort } from '../../../../base/waiting/index.ts';
+import { parseStored, stringifyStored } from '../../../../core/codec/stored-json.ts';
+import { QuorateError } from '../../../../core/errors.ts';
+import { asInterruption, asRefusal, throwIfInterrupted } from '../../../../core/interruption.ts';
+import { checkList, checkNumber } from '../../../../core/options.ts';
+import { asOneCall } from '../../../../core/outcome.ts';
+import { linkAbort } from '../../../../core/waiting/index.ts';
 import { checkSession } from '../../checks.ts';
 import { notHeldError } from '../../errors.ts';
 import type { Session } from '../../session.ts';

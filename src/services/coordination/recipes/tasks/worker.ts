@@ -2,9 +2,9 @@
  * The worker loop of the task queue. It reads due reminders (entries of the queue's due-time index), claims their
  * tasks, runs the handler, and stores each result or failure.
  */
-import { isTemporary } from '../../../../base/core/error-meaning.ts';
-import { isQuorateError, QuorateError } from '../../../../base/core/errors.ts';
-import type { Report } from '../../../../base/core/report.ts';
+import { isTemporary } from '../../../../core/error-meaning.ts';
+import { isQuorateError, QuorateError } from '../../../../core/errors.ts';
+import type { Report } from '../../../../core/report.ts';
 import {
   backOffMs,
   onAbort,
@@ -13,9 +13,9 @@ import {
   waitAtMost,
   WakeablePause,
   observeLease,
-} from '../../../../base/waiting/index.ts';
-import { Runner } from '../../../../base/waiting/runner.ts';
-import { addWork, DRAIN_MS } from '../../../../base/waiting/work.ts';
+} from '../../../../core/waiting/index.ts';
+import { Runner } from '../../../../core/waiting/runner.ts';
+import { addWork, DRAIN_MS } from '../../../../core/waiting/work.ts';
 import { reportUnlessOutage } from '../../background.ts';
 import { internalsOf } from '../../internals.ts';
 import { backgroundRetryOptions, retryCall, retryWhenLost } from '../../waits.ts';

@@ -6,15 +6,15 @@
  * and `@quorate_home` is its default database. Triggers add their table to `@quorate_tables`, and set
  * `@quorate_elsewhere` if they log to another database.
  */
-import { QuorateError } from '../../../../base/core/errors.ts';
-import { systemRandom } from '../../../../base/core/system.ts';
-import { encoder } from '../../../../base/core/utf8.ts';
-import { retryTemporary } from '../../../../base/waiting/index.ts';
-import { TRANSACTIONAL_ENGINE } from '../../../../io/sql/create.ts';
-import { classifySqlError, hasCode, LOCKED_BY_BRANCH } from '../../../../io/sql/errors.ts';
-import type { Query, Row } from '../../../../io/sql/query.ts';
-import { statement } from '../../../../io/sql/statement.ts';
-import { columnTypes } from '../../../../io/sql/table.ts';
+import { QuorateError } from '../../../../core/errors.ts';
+import { systemRandom } from '../../../../core/system.ts';
+import { encoder } from '../../../../core/utf8.ts';
+import { retryTemporary } from '../../../../core/waiting/index.ts';
+import { TRANSACTIONAL_ENGINE } from '../../../../engines/sql/create.ts';
+import { classifySqlError, hasCode, LOCKED_BY_BRANCH } from '../../../../engines/sql/errors.ts';
+import type { Query, Row } from '../../../../engines/sql/query.ts';
+import { statement } from '../../../../engines/sql/statement.ts';
+import { columnTypes } from '../../../../engines/sql/table.ts';
 import type { BranchNames } from '../../finish.ts';
 import {
   ALL_ROWS,

@@ -3,9 +3,9 @@
  * values (images), and the statements that restore rows. Triggers read the running transaction branch from the settings
  * `quorate.transaction` and `quorate.branch`.
  */
-import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.ts';
-import type { Query } from '../../../../io/sql/query.ts';
-import { statement } from '../../../../io/sql/statement.ts';
+import { LOCKED_BY_BRANCH } from '../../../../engines/sql/errors.ts';
+import type { Query } from '../../../../engines/sql/query.ts';
+import { statement } from '../../../../engines/sql/statement.ts';
 import { columnOf, isOurs, isTrue, triggerOf, type Dialect, type TrackedTable } from '../dialect.ts';
 import {
   joinConditions,

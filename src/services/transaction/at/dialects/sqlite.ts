@@ -3,9 +3,9 @@
  * (images), and the statements that restore rows. SQLite has no session variables, so triggers read the running
  * transaction branch from the `CURRENT_BRANCH` table.
  */
-import { LOCKED_BY_BRANCH } from '../../../../io/sql/errors.ts';
-import type { Query } from '../../../../io/sql/query.ts';
-import { statement } from '../../../../io/sql/statement.ts';
+import { LOCKED_BY_BRANCH } from '../../../../engines/sql/errors.ts';
+import type { Query } from '../../../../engines/sql/query.ts';
+import { statement } from '../../../../engines/sql/statement.ts';
 import {
   columnOf,
   isOurs,

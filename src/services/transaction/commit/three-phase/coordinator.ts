@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../../base/core/node-id.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
 import { Role } from '../looping-machine.ts';
 import type { CommitDecision } from '../participant.ts';
 import type { CommitCommand } from '../protocol.ts';

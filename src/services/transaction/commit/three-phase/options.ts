@@ -1,5 +1,5 @@
-import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { majoritySize } from '../../../../base/quorum/majority.ts';
+import { InvalidOptionError } from '../../../../core/errors.ts';
+import { majoritySize } from '../../../../quorum/majority.ts';
 import { resolveRoundOptions, type RoundOptions } from '../looping-machine.ts';
 import { MAX_PARTICIPANTS } from '../names.ts';
 

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../../base/core/node-id.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
 import { Role } from '../looping-machine.ts';
 import { mayHaveForgotten } from '../outcomes.ts';
 import type { CommitDecision, HeuristicOutcome, Vote } from '../participant.ts';

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../../../base/core/node-id.ts';
-import { checkOptionKeys } from '../../../../base/core/options.ts';
-import { bool, count, oneOf, parseKind, type ParsersByType } from '../../../../base/core/fields.ts';
+import { bool, count, oneOf, parseKind, type ParsersByType } from '../../../../core/fields.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
+import { checkOptionKeys } from '../../../../core/options.ts';
 import { LoopingMachine, resolveRoundOptions } from '../looping-machine.ts';
 import { decision, participants, transaction, withOptional, type WithoutOptionalFields } from '../names.ts';
 import { statusOf, type CommitProtocol, type WaitingTransaction } from '../protocol.ts';

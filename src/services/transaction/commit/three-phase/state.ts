@@ -2,10 +2,10 @@
  * The messages, journal records and node state of three-phase commit. A node tracks the transactions that it
  * coordinates (`coordinated`) separately from those in which it is a participant (`joined`).
  */
-import type { NodeId } from '../../../../base/core/node-id.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
+import { historyEntries, type CommitHistory } from '../commit-history.ts';
 import { outcomeOf, recordOutcome } from '../outcomes.ts';
 import type { CommitDecision } from '../participant.ts';
-import { historyEntries, type CommitHistory } from '../commit-history.ts';
 import type { Attempt } from '../two-phase/messages.ts';
 
 /**

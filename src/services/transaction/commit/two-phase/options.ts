@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../../base/core/node-id.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
 import { resolveRoundOptions, type RoundOptions } from '../looping-machine.ts';
 import { checkNodeIds } from '../names.ts';
 import type { DecisionLog } from '../protocol.ts';

@@ -2,9 +2,6 @@
  * Assembles two-phase commit: the parsers for its messages and journal records, and the state machine that routes
  * messages to the coordinator and participant roles.
  */
-import type { Input } from '../../../../base/core/machine.ts';
-import type { NodeId } from '../../../../base/core/node-id.ts';
-import { checkOptionKeys } from '../../../../base/core/options.ts';
 import {
   bool,
   count,
@@ -14,7 +11,10 @@ import {
   parseList,
   type Parse,
   type ParsersByType,
-} from '../../../../base/core/fields.ts';
+} from '../../../../core/fields.ts';
+import type { Input } from '../../../../core/machine.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
+import { checkOptionKeys } from '../../../../core/options.ts';
 import { LoopingMachine } from '../looping-machine.ts';
 import {
   decision,

@@ -1,5 +1,5 @@
 /** The state of a two-phase commit node, and its conversion to and from journal records. */
-import type { NodeId } from '../../../../base/core/node-id.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
 import { emptyHistory, findInHistory, historyEntries, addToHistory, type CommitHistory } from '../commit-history.ts';
 import { outcomeOf, recordWitnessed } from '../outcomes.ts';
 import type { CommitDecision } from '../participant.ts';

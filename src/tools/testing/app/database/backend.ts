@@ -1,5 +1,5 @@
 /** The common interface of the in-process databases (PGlite and SQLite) that a simulated test app can run on. */
-import type { Cancel } from '../../../../base/core/clock.ts';
+import type { Cancel } from '../../../../core/clock.ts';
 
 /** Chooses the parser for the text of a PostgreSQL type. */
 export interface TypeParsers {

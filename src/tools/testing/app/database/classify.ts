@@ -2,7 +2,7 @@
  * Classifies SQL statements by their text, so that a simulated test can decide where to inject faults and how to name
  * those places (fault points).
  */
-import { transactionControlOf } from '../../../../io/sql/transaction-state.ts';
+import { transactionControlOf } from '../../../../engines/sql/transaction-state.ts';
 
 /**
  * The classification of a statement. It is a heuristic, which affects only fault injection and never the statement's

@@ -2,13 +2,13 @@
  * Builds the SQL engine (store, jobs, streams, sagas and rate limits) of one simulated process, on the in-process
  * database that all processes of a test share.
  */
-import type { Cancel } from '../../../../base/core/clock.ts';
-import type { NodeId } from '../../../../base/core/node-id.ts';
-import { pickOptions } from '../../../../base/core/options.ts';
-import { Database, type SqlConnection } from '../../../../io/sql/database.ts';
-import { qualifierIn } from '../../../../io/sql/locate.ts';
-import { registerPool } from '../../../../io/sql/pools.ts';
-import type { Connections } from '../../../../io/sql/table-access.ts';
+import type { Cancel } from '../../../../core/clock.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
+import { pickOptions } from '../../../../core/options.ts';
+import { Database, type SqlConnection } from '../../../../engines/sql/database.ts';
+import { qualifierIn } from '../../../../engines/sql/locate.ts';
+import { registerPool } from '../../../../engines/sql/pools.ts';
+import type { Connections } from '../../../../engines/sql/table-access.ts';
 import { COMMON_KEYS, type AppEngine } from '../../../../services/app/app.ts';
 import { createEngineCloser } from '../../../../services/app/closer.ts';
 import { appTableNames } from '../../../../services/app/node/location.ts';

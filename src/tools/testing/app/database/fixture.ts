@@ -2,9 +2,9 @@
  * Prepares the user's in-process database for a simulated test app, and restores its data afterwards, so that every run
  * starts with the same rows.
  */
-import type { Cancel } from '../../../../base/core/clock.ts';
-import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { Database } from '../../../../io/sql/database.ts';
+import type { Cancel } from '../../../../core/clock.ts';
+import { InvalidOptionError } from '../../../../core/errors.ts';
+import { Database } from '../../../../engines/sql/database.ts';
 import { loadPg } from '../../../../services/app/node/databases.ts';
 import { appTableNames } from '../../../../services/app/node/location.ts';
 import { openOnDatabase } from '../../../../services/app/node/sql.ts';

@@ -6,7 +6,7 @@
  * ErrorResponse.
  */
 import nodeCrypto from 'node:crypto';
-import type { Cancel } from '../../../../base/core/clock.ts';
+import type { Cancel } from '../../../../core/clock.ts';
 import type { loadPg } from '../../../../services/app/node/databases.ts';
 import { Replacements } from '../replace.ts';
 import { selectText, type Backend, type Statement, type StatementResult, type TypeParsers } from './backend.ts';

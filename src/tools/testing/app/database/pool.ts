@@ -3,9 +3,9 @@
  * where the test can crash or freeze the process, or make the statement fail.
  */
 import { EventEmitter } from 'node:events';
-import { ClosedError, InvalidOptionError } from '../../../../base/core/errors.ts';
-import type { NodeId } from '../../../../base/core/node-id.ts';
-import { sleepInBackground } from '../../../../base/waiting/index.ts';
+import { ClosedError, InvalidOptionError } from '../../../../core/errors.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
+import { sleepInBackground } from '../../../../core/waiting/index.ts';
 import type { FaultPoint, PointFault } from '../fault-points.ts';
 import { captureStack, type Origin } from '../origin.ts';
 import { processes, type SimulatedProcess } from '../process.ts';

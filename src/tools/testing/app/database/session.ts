@@ -4,12 +4,12 @@
  * A real server would serve other connections during a slow transaction, but here they must queue. So that this
  * artificial wait does not expire timeouts and leases, the library's clock (`protocolClock`) is paused for most of it.
  */
-import type { Cancel } from '../../../../base/core/clock.ts';
-import { ClosedError, QuorateError } from '../../../../base/core/errors.ts';
-import type { NodeId } from '../../../../base/core/node-id.ts';
-import { Lifetime } from '../../../../base/waiting/index.ts';
-import type { Listen } from '../../../../io/sql/listen.ts';
-import { qualifierIn } from '../../../../io/sql/locate.ts';
+import type { Cancel } from '../../../../core/clock.ts';
+import { ClosedError, QuorateError } from '../../../../core/errors.ts';
+import type { NodeId } from '../../../../core/node-id.ts';
+import { Lifetime } from '../../../../core/waiting/index.ts';
+import type { Listen } from '../../../../engines/sql/listen.ts';
+import { qualifierIn } from '../../../../engines/sql/locate.ts';
 import { appTableNames } from '../../../../services/app/node/location.ts';
 import { RUNNING } from '../../../../services/jobs/sql/tables.ts';
 import type { SimulatedProcess } from '../process.ts';

@@ -2,9 +2,9 @@
  * The SQLite backend of simulated test apps. It rewrites SQL so that date and time functions return the simulated time,
  * and it can snapshot and restore the database.
  */
-import { evictOldest } from '../../../../base/collections/evict.ts';
-import type { Cancel } from '../../../../base/core/clock.ts';
-import { systemClock } from '../../../../base/core/system.ts';
+import type { Cancel } from '../../../../core/clock.ts';
+import { evictOldest } from '../../../../core/collections/evict.ts';
+import { systemClock } from '../../../../core/system.ts';
 import {
   argumentsFor,
   countChanges,
@@ -13,8 +13,8 @@ import {
   rowReader,
   type ParsedStatement,
   type PreparedStatement,
-} from '../../../../io/sql/sqlite-statement.ts';
-import { transactionControlOf } from '../../../../io/sql/transaction-state.ts';
+} from '../../../../engines/sql/sqlite-statement.ts';
+import { transactionControlOf } from '../../../../engines/sql/transaction-state.ts';
 import { selectText, type Backend, type Statement, type StatementResult } from './backend.ts';
 import type { TestSqliteHandle } from './types.ts';
 

@@ -1,4 +1,4 @@
-import type { Database } from '../../../../io/sql/database.ts';
+import type { Database } from '../../../../engines/sql/database.ts';
 import type { AnyState } from '../../../../replication/state/define.ts';
 import type { RunningApp } from '../../../../services/app/app.ts';
 import type { TestApp, TestAppOptions, TestHost } from '../test-app.ts';

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../../base/core/clock.ts';
-import { checkNumber } from '../../../../base/core/options.ts';
-import { systemRandomId, systemClock } from '../../../../base/core/system.ts';
+import type { Clock } from '../../../../core/clock.ts';
+import { checkNumber } from '../../../../core/options.ts';
+import { systemRandomId, systemClock } from '../../../../core/system.ts';
 import type { StreamEngine } from '../../../../services/stream/engine.ts';
 import { skippableCase, skipUnless, type ConformanceCase } from '../case.ts';
 import { StreamFixture, type StreamTest } from './fixture.ts';

@@ -1,6 +1,6 @@
 /** The fixture and helpers that the conformance cases for stream engines share. */
-import type { Clock } from '../../../../base/core/clock.ts';
-import { sleep } from '../../../../base/waiting/index.ts';
+import type { Clock } from '../../../../core/clock.ts';
+import { sleep } from '../../../../core/waiting/index.ts';
 import type * as Engine from '../../../../services/stream/engine.ts';
 import { assert, assertEqual, type ConformanceCase } from '../case.ts';
 

@@ -3,7 +3,7 @@
  * `fixture.other` is a second engine on the same storage. Only engines with the capability `administers` can remove
  * groups.
  */
-import { sleepInBackground } from '../../../../base/waiting/index.ts';
+import { sleepInBackground } from '../../../../core/waiting/index.ts';
 import type { Assignment, StreamEngine, StreamInfo } from '../../../../services/stream/engine.ts';
 import { assert, rejects, assertEqual, described, type ConformanceCase } from '../case.ts';
 import type { StreamFixture, StreamTest } from './fixture.ts';

@@ -1,8 +1,8 @@
 /** The server side of the Connect protocol (connectrpc.com), which carries gRPC-style calls over ordinary HTTP. */
-import { MalformedError, type QuorateError } from '../../../../base/core/errors.ts';
-import type { Warner } from '../../../../base/core/report.ts';
-import { encoder } from '../../../../base/core/utf8.ts';
-import { RequestError } from '../../../../io/requests/request.ts';
+import { MalformedError, type QuorateError } from '../../../../core/errors.ts';
+import type { Warner } from '../../../../core/report.ts';
+import { encoder } from '../../../../core/utf8.ts';
+import { RequestError } from '../../../../host/requests/request.ts';
 import { SMALL_BYTES } from '../../budget.ts';
 import { JSON_TYPE, PROTOBUF_TYPE, unsupportedTypeError } from '../../codecs.ts';
 import { streamsInput } from '../../contract.ts';

@@ -1,6 +1,6 @@
 /** The headers, content types and error format of the Connect protocol (connectrpc.com). */
-import { toBase64 } from '../../../../base/core/binary-text.ts';
-import type { QuorateError } from '../../../../base/core/errors.ts';
+import { toBase64 } from '../../../../core/binary-text.ts';
+import type { QuorateError } from '../../../../core/errors.ts';
 import { PROTOBUF_TYPE, type MethodCodecs } from '../../codecs.ts';
 import type { StreamKind } from '../../contract.ts';
 import { STATUSES, statusOf } from '../../status.ts';

@@ -1,5 +1,5 @@
 /** Collects the JSON Schemas of RPC methods into the `components.schemas` section of an OpenAPI document. */
-import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
+import { tryOrUndefined } from '../../../../core/callback-results.ts';
 
 /** Any object within an OpenAPI document. */
 export type OpenApiObject = Record<string, unknown>;

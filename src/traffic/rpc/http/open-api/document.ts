@@ -1,6 +1,6 @@
-import { InvalidOptionError } from '../../../../base/core/errors.ts';
-import { checkList, checkOptionKeys } from '../../../../base/core/options.ts';
-import { reasonOf } from '../../../../base/core/reason.ts';
+import { InvalidOptionError } from '../../../../core/errors.ts';
+import { checkList, checkOptionKeys } from '../../../../core/options.ts';
+import { reasonOf } from '../../../../core/reason.ts';
 import { isUnchecked, isNoInput, isNoOutput, type AnySchema, type ServiceDefinition } from '../../contract.ts';
 import { toJsonText } from '../../json.ts';
 import type { Implementation } from '../../routes.ts';

@@ -1,8 +1,8 @@
-import { NotEncodableError } from '../../../../base/codec/encode-error.ts';
-import type { Codec } from '../../../../base/core/codec.ts';
-import { MalformedError } from '../../../../base/core/errors.ts';
-import { reasonOf } from '../../../../base/core/reason.ts';
-import { encoder } from '../../../../base/core/utf8.ts';
+import type { Codec } from '../../../../core/codec.ts';
+import { NotEncodableError } from '../../../../core/codec/encode-error.ts';
+import { MalformedError } from '../../../../core/errors.ts';
+import { reasonOf } from '../../../../core/reason.ts';
+import { encoder } from '../../../../core/utf8.ts';
 import { json, type JsonMapping } from '../../json.ts';
 import { LOSSLESS_DECODING, readMessage } from '../read.ts';
 import type { MessageType } from '../reflected.ts';

@@ -2,10 +2,10 @@
  * Parses ProtoJSON, the standard JSON form of Protobuf messages, including the special forms of well-known types such
  * as `Timestamp`.
  */
-import { processWarner } from '../../../../base/core/report.ts';
-import { tryOrUndefined } from '../../../../base/core/callback-results.ts';
-import { layoutOf, type Layout } from '../layout.ts';
+import { tryOrUndefined } from '../../../../core/callback-results.ts';
+import { processWarner } from '../../../../core/report.ts';
 import { refuse } from '../field-type-error.ts';
+import { layoutOf, type Layout } from '../layout.ts';
 import { isObject } from '../plain-values.ts';
 import type { MessageValues } from '../read.ts';
 import { nameOf, packedType, wellKnownName, type Field, type MessageType } from '../reflected.ts';

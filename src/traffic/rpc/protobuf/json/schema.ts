@@ -1,5 +1,5 @@
 /** Derives a JSON Schema from a Protobuf message type, for OpenAPI documents. */
-import { InvalidOptionError } from '../../../../base/core/errors.ts';
+import { InvalidOptionError } from '../../../../core/errors.ts';
 import {
   isMessage,
   isWrapper,

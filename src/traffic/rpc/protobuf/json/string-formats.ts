@@ -1,5 +1,5 @@
 /** The string formats of ProtoJSON: timestamps, durations, field masks and integers. */
-import { dateAt } from '../../../../base/core/system.ts';
+import { dateAt } from '../../../../core/system.ts';
 
 /** A `google.protobuf.Timestamp` or `Duration`. */
 export interface Time {

@@ -1,7 +1,7 @@
 /** Converts decoded Protobuf messages to ProtoJSON, their standard JSON form. */
-import { NotEncodableError, pathTo } from '../../../../base/codec/encode-error.ts';
-import { toBase64 } from '../../../../base/core/binary-text.ts';
-import { isBytes } from '../../../../base/core/bytes.ts';
+import { toBase64 } from '../../../../core/binary-text.ts';
+import { isBytes } from '../../../../core/bytes.ts';
+import { NotEncodableError, pathTo } from '../../../../core/codec/encode-error.ts';
 import { layoutOf, type FieldInfo } from '../layout.ts';
 import { LOSSLESS_DECODING, readMessage, setOwn, type MessageValues } from '../read.ts';
 import { isMessage, packedType, wellKnownName, type Field, type MessageType } from '../reflected.ts';

@@ -1,0 +1,332 @@
+import { copyBytes } from '../../../core/bytes.ts';
+import type { Cancel, Clock } from '../../../core/clock.ts';
+import { crc32 } from '../../../core/crc32.ts';
+import { isQuorateError, TimeoutError } from '../../../core/errors.ts';
+import { unlessAborted } from '../../../core/waiting/index.ts';
+import type { Position } from '../../../host/consensus/joining.ts';
+import { proposalLostError, replacedError } from '../../../host/log/log-errors.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
+import { openCall, type OpenCall } from '../../../host/requests/open-calls.ts';
+import type { Entry } from '../entry.ts';
+import { unpackResult } from '../forwarded-result.ts';
+import { PositionedBody } from '../forwarding-channel.ts';
+import { ForwardingQueue } from '../forwarding-queue.ts';
+import { MAX_FORWARDED, type Forwarding, type OnReceipt } from '../forwarding.ts';
+import type { LeaderLogState } from '../state.ts';
+import { AppendedProposals } from './appended-proposals.ts';
+import { AwaitedReplies } from './awaited-replies.ts';
+import type { Host } from './host.ts';
+import type { ResolvedNodeOptions } from './options.ts';
+
+/** A fingerprint is a hash of this many bytes at the start of a command; see {@link fingerprintOf}. */
+const FINGERPRINT_BYTES = 256;
+
+/**
+ * After this many call timeouts without a leader, a follower stops waiting for committed entries that it lacks. That
+ * outlasts elections and short partitions.
+ */
+const CUT_OFF_TIMEOUTS = 6;
+
+/** Tells whether this node can still receive entries. */
+interface Reception {
+  readonly removal: { readonly isRemoved: boolean };
+  readonly state: Pick<LeaderLogState, 'role' | 'leaderContact' | 'commitIndex'>;
+}
+
+interface Proposal<Result> extends OpenCall<Result> {
+  /** The index that was applied when the call was made. */
+  readonly appliedIndex: number;
+  /** From the leader's receipt or reply. */
+  position: Position | undefined;
+  /** The body of the leader's reply; see `packResult`. */
+  leaderResult: unknown;
+  /** Set if the request has ended with an unknown outcome after its receipt, so that only the local log can decide. */
+  failure: { readonly error: unknown; readonly cancelTimer: Cancel } | undefined;
+  /** Set by the leader's receipt. */
+  endRequest: (() => void) | undefined;
+  isSettled: boolean;
+}
+
+/** Proposes a waiting command on this node, which has become the leader. */
+type ProposeLocally<Result> = (command: Uint8Array, options?: CallOptions) => Promise<Result>;
+
+interface AppliedEntry<Result> {
+  readonly term: number;
+  readonly result: Result | undefined;
+}
+
+/**
+ * Settles the proposals that a follower has forwarded to the leader, with the results of the follower's own state
+ * machine. The leader's receipt has the log position of the entry. It may arrive after the follower has applied the
+ * entry, so results are cached while a position is unknown.
+ *
+ * The leader's later reply repeats the position. It proves that the command is committed, so `callTimeoutMs` does not
+ * apply after it: a caller would repeat the command. While replies keep coming, a call also waits for its own, so that
+ * a follower's callers cannot outrun the leader's state machine.
+ */
+export class ForwardedProposals<Result> {
+  readonly #clock: Clock;
+  readonly queue: ForwardingQueue;
+  readonly #log: Host<Result>['log'];
+  readonly #proposeLocally: ProposeLocally<Result>;
+  readonly #reception: Reception | undefined;
+  readonly #timeoutMs: number;
+  /** The proposals without a position, oldest first. */
+  readonly #unansweredRequests = new Set<Proposal<Result>>();
+  /** How many pending commands have each fingerprint. */
+  readonly #fingerprints = new Map<number, number>();
+  /** The applied entries that may belong to an unanswered request, by index. */
+  readonly #results = new Map<number, AppliedEntry<Result>>();
+  readonly #appended = new AppendedProposals<Proposal<Result>>();
+  /** The committed proposals that are not applied here yet, by index. */
+  readonly #awaitingApply = new Map<number, Proposal<Result>>();
+  readonly #awaitingReply: AwaitedReplies<Proposal<Result>>;
+  #pendingCount = 0;
+  /** Set by `finish`, and resolved when the last pending proposal settles. */
+  #allSettled: PromiseWithResolvers<void> | null = null;
+  #closeReason: Error | null = null;
+  #cancelCheck: Cancel | undefined;
+  /** The latest known contact with a leader. The state's own record is erased by `forgetLeader`. */
+  #contactAt = -Infinity;
+
+  constructor(
+    options: ResolvedNodeOptions<Result>,
+    forwarding: ForwardingQueue,
+    log: Host<Result>['log'],
+    proposeLocally: ProposeLocally<Result>,
+    reception?: Reception,
+  ) {
+    this.#proposeLocally = proposeLocally;
+    this.#reception = reception;
+    this.#timeoutMs = options.callTimeoutMs;
+    this.#clock = options.clock;
+    this.queue = forwarding;
+    this.#log = log;
+    this.#awaitingReply = new AwaitedReplies(options.clock, options.callTimeoutMs / 2);
+    log.onResults = (entries, results) => this.#handleApplied(entries, results);
+  }
+
+  /**
+   * Forwards a command to the leader, and resolves with the result from the local state machine.
+   *
+   * @param checksLocally - whether the local state machine checks the command too, before the leader's does
+   */
+  async propose(command: Uint8Array, options?: CallOptions, checksLocally = true): Promise<Result> {
+    if (checksLocally) this.#log.checkCommand(command);
+    else this.#log.checkSize(command);
+    if (Math.max(this.#pendingCount, this.#awaitingApply.size) >= MAX_FORWARDED)
+      this.queue.refuse('forwarded proposals', MAX_FORWARDED);
+    const fingerprint = fingerprintOf(command);
+    this.#countFingerprint(fingerprint, 1);
+    this.#pendingCount++;
+    let proposal: Proposal<Result> | undefined;
+    const forward = (call: OpenCall<Result>): void => {
+      const own = (proposal = createProposal(call, this.#log.index));
+      const onReceipt: OnReceipt = (position, endRequest) => this.#handleReceipt(own, position, endRequest);
+      this.#unansweredRequests.add(own);
+      const copy = copyBytes(command);
+      const onLeading = (): void => {
+        this.#unansweredRequests.delete(own);
+        this.#proposeLocally(copy, options).then(own.resolve, own.reject);
+      };
+      this.queue.propose({ command: copy, options, onReceipt, onLeading }).then(
+        (reply) => reply !== undefined && this.#handleReply(own, reply),
+        (error: unknown) => this.#handleError(own, error),
+      );
+    };
+    try {
+      return await openCall(this.#clock.now() + this.#timeoutMs, options, forward, this.#clock);
+    } finally {
+      if (proposal !== undefined) this.#forget(proposal);
+      this.#countFingerprint(fingerprint, -1);
+      if (this.#unansweredRequests.size === 0) this.#results.clear();
+      if (--this.#pendingCount === 0) this.#allSettled?.resolve();
+    }
+  }
+
+  #forget(proposal: Proposal<Result>): void {
+    proposal.isSettled = true;
+    proposal.endRequest?.();
+    proposal.failure?.cancelTimer();
+    this.#unansweredRequests.delete(proposal);
+    this.#awaitingReply.delete(proposal);
+    if (proposal.position !== undefined) this.#appended.take(proposal.position);
+  }
+
+  /** Whether this node may still apply the entry at an index. */
+  #mayApply(index: number): boolean {
+    return index > this.#log.index && this.#reception?.removal.isRemoved !== true;
+  }
+
+  /** Records a proposal's position, and returns the entry there if its result is cached. */
+  #locate(proposal: Proposal<Result>, position: Position): AppliedEntry<Result> | undefined {
+    proposal.position = position;
+    this.#unansweredRequests.delete(proposal);
+    const entry = this.#results.get(position.index);
+    if (entry?.term === position.term) this.#results.delete(position.index);
+    return entry;
+  }
+
+  #handleReceipt(proposal: Proposal<Result>, position: Position, endRequest: () => void): void {
+    if (proposal.isSettled) return;
+    proposal.endRequest = endRequest;
+    const entry = this.#locate(proposal, position);
+    if (this.#mayApply(position.index)) this.#appended.add(position, proposal);
+    else if (entry !== undefined) this.#settleAfterReply(proposal, entry);
+  }
+
+  /** Settles a proposal whose index is applied here, at once if its reply can no longer confirm it. */
+  #settleAfterReply(proposal: Proposal<Result>, entry: AppliedEntry<Result>): void {
+    if (proposal.failure !== undefined || entry.term !== proposal.position!.term) settle(proposal, entry);
+    else this.#awaitingReply.add(proposal, entry.term, () => settle(proposal, entry));
+  }
+
+  #handleReply(proposal: Proposal<Result>, reply: unknown): void {
+    if (reply instanceof PositionedBody) this.#awaitingReply.heardReply();
+    if (proposal.isSettled || this.#awaitingReply.releaseUpTo(proposal)) return;
+    if (this.#closeReason !== null) return proposal.reject(this.#closeReason);
+    if (!(reply instanceof PositionedBody)) return proposal.reject(proposalLostError());
+    proposal.leaderResult = reply.body;
+    this.#appended.take(reply);
+    const entry = this.#locate(proposal, reply);
+    if (!this.#mayApply(reply.index)) return settle(proposal, entry);
+    // A forced primary-backup failover can reuse an index. An earlier proposal that waits for this index is then lost.
+    this.#awaitingApply.get(reply.index)?.reject(proposalLostError());
+    this.#awaitingApply.set(reply.index, proposal);
+    this.#contactAt = this.#clock.now();
+    this.#scheduleCutOffCheck();
+  }
+
+  /** An appended entry can outlive its leader, so the local log has until the deadline to decide an unknown outcome. */
+  #handleError(proposal: Proposal<Result>, error: unknown): void {
+    if (proposal.isSettled || this.#awaitingReply.release(proposal)) return;
+    const { position, deadline } = proposal;
+    const leftMs = deadline - this.#clock.now();
+    const isUndecided = isQuorateError(error) && error.outcome === 'unknown' && this.#closeReason === null;
+    if (!isUndecided || leftMs <= 0 || position === undefined || !this.#mayApply(position.index))
+      return proposal.reject(error);
+    proposal.failure = { error, cancelTimer: this.#clock.after(leftMs, () => proposal.reject(error)) };
+  }
+
+  #countFingerprint(fingerprint: number, change: number): void {
+    const count = (this.#fingerprints.get(fingerprint) ?? 0) + change;
+    if (count === 0) this.#fingerprints.delete(fingerprint);
+    else this.#fingerprints.set(fingerprint, count);
+  }
+
+  #scheduleCutOffCheck(): void {
+    const state = this.#reception?.state;
+    if (state === undefined || this.#awaitingApply.size === 0) return;
+    this.#cancelCheck ??= this.#clock.after(this.#timeoutMs, () => {
+      this.#cancelCheck = undefined;
+      const limitMs = CUT_OFF_TIMEOUTS * this.#timeoutMs;
+      this.#contactAt = Math.max(this.#contactAt, state.leaderContact);
+      if (state.role !== 'leader' && this.#clock.now() - this.#contactAt >= limitMs)
+        for (const [index, proposal] of this.#awaitingApply)
+          if (index > state.commitIndex && this.#awaitingApply.delete(index))
+            proposal.reject(new TimeoutError('the wait for a leader to send the committed proposal', limitMs));
+      this.#scheduleCutOffCheck();
+    });
+  }
+
+  #handleApplied(entries: readonly Entry[], results: readonly Result[]): void {
+    if (this.#pendingCount === 0 && this.#awaitingApply.size === 0) return;
+    let next = 0;
+    for (const { type, term, index, data } of entries) {
+      const entry = { term, result: type === 'command' ? results[next++] : undefined };
+      const proposal = this.#awaitingApply.get(index);
+      this.#awaitingApply.delete(index);
+      const appended = this.#appended.take({ term, index });
+      if (appended !== undefined) this.#settleAfterReply(appended, entry);
+      if (proposal !== undefined) settle(proposal, entry);
+      else if (appended === undefined && type === 'command' && this.#fingerprints.has(fingerprintOf(data)))
+        this.#results.set(index, entry);
+    }
+    // Terms never decrease along a log, so the remaining entries of earlier terms can no longer be committed.
+    const { term } = entries.at(-1)!;
+    for (const proposal of this.#appended.takeAll(term, Infinity)) proposal.reject(replacedError());
+    this.#awaitingReply.releaseBefore(term); // a former leader may never apply its last entries
+    // Evict the results that were applied before the oldest unanswered request was sent, and any beyond the size limit.
+    const [oldest] = this.#unansweredRequests;
+    for (const index of this.#results.keys()) {
+      if (oldest !== undefined && index > oldest.appliedIndex && this.#results.size <= MAX_FORWARDED) break;
+      this.#results.delete(index);
+    }
+  }
+
+  /** Reports that this node will not apply the entries up to `index`, as when a snapshot has replaced them. */
+  overtaken(index: number): void {
+    // Those without a failure still get the leader's reply.
+    for (const { failure, reject } of this.#appended.takeAll(Infinity, index)) if (failure) reject(failure.error);
+    for (const [waiting, proposal] of this.#awaitingApply) {
+      if (waiting > index) continue;
+      this.#awaitingApply.delete(waiting);
+      settle(proposal, undefined);
+    }
+  }
+
+  /** Resolves when no proposal is pending, or when the signal aborts. Called once, when the node stops. */
+  async finish(signal: AbortSignal): Promise<void> {
+    if (this.#pendingCount === 0) return;
+    this.#allSettled = Promise.withResolvers<void>();
+    await unlessAborted(this.#allSettled.promise, signal).catch(() => {});
+  }
+
+  /** Rejects the answered proposals. Closing the {@link Forwarding} rejects the others. */
+  close(reason: Error): void {
+    this.#closeReason = reason;
+    this.#cancelCheck?.();
+    this.#awaitingReply.releaseBefore(Infinity);
+    for (const proposal of this.#appended.takeAll(Infinity, Infinity)) proposal.reject(reason);
+    for (const proposal of this.#awaitingApply.values()) proposal.reject(reason);
+    this.#awaitingApply.clear();
+  }
+}
+
+/** Creates a follower's side of forwarding, which sends its proposals through a {@link ForwardingQueue}. */
+export function openForwardedProposals<Result>(
+  options: ResolvedNodeOptions<Result>,
+  forwarding: Forwarding,
+  log: Host<Result>['log'],
+  proposeLocally: ProposeLocally<Result>,
+  reception: Reception & { readonly state: LeaderLogState },
+): ForwardedProposals<Result> {
+  return new ForwardedProposals(
+    options,
+    new ForwardingQueue(options, reception.state, forwarding),
+    log,
+    proposeLocally,
+    reception,
+  );
+}
+
+function createProposal<Result>(call: OpenCall<Result>, appliedIndex: number): Proposal<Result> {
+  const { resolve, reject, deadline } = call;
+  return {
+    resolve,
+    reject,
+    deadline,
+    appliedIndex,
+    position: undefined,
+    leaderResult: undefined,
+    failure: undefined,
+    endRequest: undefined,
+    isSettled: false,
+  };
+}
+
+/**
+ * A cheap hash that is used to recognize applied entries that may be this node's own proposals. A collision is
+ * harmless: the result of an unrelated entry is then cached for a while.
+ */
+function fingerprintOf(command: Uint8Array): number {
+  return crc32(command.subarray(0, FINGERPRINT_BYTES), command.length);
+}
+
+/** @param entry - `undefined` if this node has no result of its own, so that only the leader's result can be used */
+function settle<Result>(proposal: Proposal<Result>, entry: AppliedEntry<Result> | undefined): void {
+  if (entry !== undefined && entry.term !== proposal.position!.term) return proposal.reject(replacedError());
+  const source = entry ?? unpackResult(proposal.leaderResult);
+  if (source === undefined) proposal.reject(proposalLostError());
+  else proposal.resolve(source.result as Result);
+}

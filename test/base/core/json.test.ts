@@ -1,6 +1,0 @@
-import { expect, it } from 'vitest';
-import { tryParseJson } from '../../../src/base/core/json.ts';
-
-it('`tryParseJson` returns undefined only for invalid JSON', () => {
-  expect(['{"a":1}', 'null', '0', '{', ''].map(tryParseJson)).toEqual([{ a: 1 }, null, 0, undefined, undefined]);
-});
