@@ -7,11 +7,12 @@ const portableTransports = 'memory|stream|websocket|worker|channels|cluster-name
 
 /** The files that may use modules and names of Node.js. All others run anywhere. */
 const nodeFiles = [
-  'src/*/*/node{.ts,/**/*.ts}',
+  'src/{core,balancer,hashing,id}/node{.ts,/**/*.ts}',
+  'src/{traffic,replication,services,tools}/*/node{.ts,/**/*.ts}',
   'src/core/waiting/shutdown.ts',
   `src/transport/!(${portableTransports}){.ts,/**/*.ts}`,
   'src/transport/websocket/node{.ts,/**/*.ts}',
-  'src/storage/!(memory){.ts,/**/*.ts}',
+  'src/storage/!(memory|record-files){.ts,/**/*.ts}',
   'src/engines/redis/connections.ts',
   'src/traffic/rpc/grpc/**/*.ts',
   'src/services/coordination/{etcd-server/**/*,zookeeper/**/*,nats/dial}.ts',
@@ -21,7 +22,7 @@ const nodeFiles = [
   'src/tools/{supervisor/notify,inspect/page/files}.ts',
 ];
 /** Named `node` for a member of a cluster, not for Node.js. */
-const memberFiles = ['src/replication/{raft,zab}/node.ts', 'src/services/primary-backup/node.ts'];
+const memberFiles = ['src/replication/zab/node.ts', 'src/services/primary-backup/node.ts'];
 
 /**
  * The only files that import packages.
@@ -52,12 +53,12 @@ const packages = {
 /** The edges: the only files that name the platform's clock, randomness and network. */
 const platformFiles = [
   ...nodeFiles,
-  'src/io/{transport,storage}/**/*.ts',
+  'src/{transport,storage}/**/*.ts',
   'src/engines/client/platform-fetch.ts',
   'src/host/requests/traced.ts',
   'src/engines/sql/url-{security,tls}.ts',
   'src/tools/inspect/**/*.ts',
-  'src/base/{core/{system,report,temporal-now},waiting/process-hold}.ts',
+  'src/core/{system,report,temporal-now,waiting/process-hold}.ts',
   'src/services/coordination/requests/{,tls-}fetch.ts',
   'src/traffic/http/{balanced-fetch,redirects,tokens}.ts',
   'src/replication/state/calls/log-platform.ts',
@@ -225,7 +226,8 @@ export default defineConfig(
   {
     // Nodes say by a merged interface what `Emitter` has besides the class that it is by its type.
     files: [
-      'src/replication/{raft/node,consensus/leader-log/node/node,paxos/*/node,broadcast/causal-broadcast,merge/replica/replica,membership/membership}.ts',
+      'src/{raft,raft/leader-log/node,paxos/*}/node.ts',
+      'src/replication/{broadcast/causal-broadcast,merge/replica/replica,membership/membership}.ts',
       'src/services/transaction/commit/node.ts',
       'src/detector/heartbeats/heartbeats.ts',
     ],

@@ -1,29 +1,29 @@
 import { dirname, relative, resolve, sep } from 'node:path';
-import { families } from './families.js';
+import { layers } from './layers.js';
 
 const src = resolve(import.meta.dirname, '../../src');
-const layers = Object.entries(families).flatMap(([family, lists]) =>
-  lists.map((folders) => folders.map((folder) => `${family}/${folder}`)),
-);
+const lists = layers.flatMap((layer) => layer.lists);
 
-/** @param {string} path @returns {string} such as `raft` */
+/** @param {string} path @returns {string} such as `raft` or `host/log` */
 function folderOf(path) {
-  return relative(src, path).split(sep).slice(0, 2).join('/');
+  const [first = '', second] = relative(src, path).split(sep);
+  const nested = `${first}/${second}`;
+  return lists.some((list) => list.includes(first) && !lists.flat().includes(nested)) ? first : nested;
 }
 
 /** @param {string} from @param {string} to */
 function mayImport(from, to) {
-  const [own, other] = [from, to].map((folder) => layers.findIndex((layer) => layer.includes(folder)));
+  const [own, other] = [from, to].map((folder) => lists.findIndex((list) => list.includes(folder)));
   return own !== -1 && other !== -1 && (from === to || Number(other) < Number(own));
 }
 
 /**
- * A lint rule that enforces the import order in `families.js`.
+ * A lint rule that enforces the import order in `layers.js`.
  *
  * @type {import('eslint').Rule.RuleModule}
  */
 export const importsPointDown = {
-  meta: { messages: { up: '{{from}} may not import {{to}}: see the order in scripts/checks/families.js.' } },
+  meta: { messages: { up: '{{from}} may not import {{to}}: see the order in scripts/checks/layers.js.' } },
   create(context) {
     /** @param {import('eslint').Rule.Node} node */
     const check = (node) => {

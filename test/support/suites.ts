@@ -65,7 +65,8 @@ export function groupOf(file: string): string {
     return `, ${basename(file, '.test.ts')}`;
   // Guide tests fail on any warning, even from another file's client that is still retrying a stopped server.
   if (suiteOfFile(file) !== 'quick') return isGuideTest(file) ? ', guides' : '';
-  // A worker slows down as it loads more code, so each large family gets new ones.
-  const family = /^test\/(replication|services|traffic)\//.exec(file)?.[1];
-  return family === undefined ? '' : `, ${family}`;
+  // A worker slows down as it loads more code, so each large part of the tree gets new ones.
+  if (/^test\/(raft|paxos|host|replication)\//.test(file)) return ', replication';
+  if (/^test\/(balancer|detector|traffic)\//.test(file)) return ', traffic';
+  return file.startsWith('test/services/') ? ', services' : '';
 }

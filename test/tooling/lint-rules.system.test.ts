@@ -91,12 +91,15 @@ describe('lint rules for built-in functions', () => {
 describe('lint rules for import direction', () => {
   it.each([
     ['core/options.ts', '../id/gpid.ts'],
-    ['quorum/tally.ts', '../codec/bytes.ts'],
+    ['core/options.ts', './waiting/sleep.ts'],
     ['host/driver/driver.ts', '../../raft/node.ts'],
-    ['transport/tcp/frames.ts', '../../requests/request.ts'],
+    ['host/driver/driver.ts', '../log/log-host.ts'],
     ['raft/machine.ts', '../paxos/ballot.ts'],
-    ['raft/machine.ts', '../../tools/testing/virtual-clock.ts'],
-    ['raft/machine.ts', '../../entries/core.ts'],
+    ['raft/machine.ts', '../replication/state/replica.ts'],
+    ['raft/machine.ts', '../tools/testing/virtual-clock.ts'],
+    ['raft/machine.ts', '../entries/core.ts'],
+    ['balancer/layers/retry.ts', '../../traffic/resilience/wrap.ts'],
+    ['storage/file.ts', '../services/config/config.ts'],
     ['detector/phi.ts', '../balancer/balancer.ts'],
     ['traffic/unlisted/any.ts', '../../core/errors.ts'],
   ])('forbids %s from importing %s', async (file, from) => {
@@ -115,8 +118,8 @@ describe('lint rules for import direction', () => {
   it.each([
     ['src/quorum/tally.ts', '../core/errors.ts'],
     ['src/transport/tcp/frames.ts', '../links.ts'],
-    ['src/raft/node.ts', '../log/log-host.ts'],
-    ['src/raft/node.ts', '../../storage/memory.ts'],
+    ['src/raft/node.ts', '../host/log/log-host.ts'],
+    ['src/raft/leader-log/rules.ts', '../../quorum/system.ts'],
     ['src/entries/raft.ts', '../raft/node.ts'],
     ['examples/replicated-kv/main.ts', 'quorate/transport/tcp'],
     ['test/raft/machine.test.ts', '../../../src/raft/machine.ts'],

@@ -10,15 +10,16 @@ it('`changedSince` lists edited lines and untracked files, but no deleted lines'
   const cwd = mkdtempSync(join(tmpdir(), 'quorate-mutation-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   const git = (...args: string[]) => execFileSync('git', args, { cwd, encoding: 'utf8' }).trim();
-  const write = (name: string, lines: string) => writeFileSync(join(cwd, 'src/io', name), `${[...lines].join('\n')}\n`);
-  mkdirSync(join(cwd, 'src/io'), { recursive: true });
+  const write = (name: string, lines: string) =>
+    writeFileSync(join(cwd, 'src/host', name), `${[...lines].join('\n')}\n`);
+  mkdirSync(join(cwd, 'src/host'), { recursive: true });
   write('old.ts', 'abcdefg');
   git('init', '-q');
   git('add', '.');
   const tree = git('write-tree');
   write('old.ts', 'aXcefYZg');
   write('new.ts', 'a');
-  expect(changedSince(tree, cwd)).toEqual(['src/io/old.ts:2-2', 'src/io/old.ts:6-7', 'src/io/new.ts']);
+  expect(changedSince(tree, cwd)).toEqual(['src/host/old.ts:2-2', 'src/host/old.ts:6-7', 'src/host/new.ts']);
 });
 
 it.each([

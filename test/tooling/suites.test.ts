@@ -6,7 +6,7 @@ import { groupOf, ISOLATED_GROUP, suiteOfFile, suitesOf, testFiles } from '../su
 describe('test suites', () => {
   it.each([
     ['test/e2e/examples/system.test.ts', 'quick'],
-    ['test/io/tcp.system.test.ts', 'system'],
+    ['test/transport/tcp.system.test.ts', 'system'],
     ['test/system/kills.long.test.ts', 'long'],
   ])('assigns %s to the %s suite', (file, suite) => {
     expect(suiteOfFile(file)).toBe(suite);
