@@ -57,6 +57,8 @@ export function groupOf(file: string): string {
   if (suiteOfFile(file) !== 'quick' && collectsWarnings(new URL(file, root))) return ISOLATED_GROUP;
   // These load or fake drivers. Once another SQLite driver is loaded, `sqlite:` URLs no longer open `node:sqlite`.
   if (/\/(sqlite-drivers?|driver-checks|cli\/transaction-commands)\.test/.test(file)) return ISOLATED_GROUP;
+  // This counts the signal listeners of its process, which a part that another file left open would share.
+  if (file.endsWith('/close-on-signals.test.ts')) return ISOLATED_GROUP;
   // `openTestApp` takes over periodic timers. Leftover timers stop it from skipping idle time, so a one-second test
   // takes a minute.
   if (file.startsWith('test/tools/testing/app/')) return ', test apps';

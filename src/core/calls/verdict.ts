@@ -81,7 +81,7 @@ export function isSameEverywhere(error: unknown): boolean {
   return (isDefiniteRefusal(quorateError) && isWrongCall(quorateError!)) || isBadArgument(error);
 }
 
-/** Whether a policy or a queue of this process refused the call. A server's refusal has the same code, but is a `RequestError`. */
+/** Whether a policy or a queue of this process refused the call. A server's refusal is a `RequestError` instead. */
 export function isOwnLimit(quorateError: QuorateError): boolean {
   return isErrorClass(quorateError, 'OverloadedError') || isErrorClass(quorateError, 'RefusedError');
 }

@@ -47,9 +47,13 @@ export class Lifetime {
     if (this.isClosed) throw new ClosedError(this.#subject);
   }
 
-  /** Registers a release function, which runs after the callback of `close`. */
+  /**
+   * Registers a release function, which runs after the callback of `close`. A part can fail while it opens, so a
+   * resource that arrives after `close` is released too.
+   */
   defer(release: () => unknown): void {
     this.#releases.push(release);
+    this.#closing &&= this.#closing.catch(ignore).then(() => this.#release().catch(ignore));
   }
 
   /** Takes ownership of a resource, and returns it. */

@@ -184,7 +184,7 @@ export class Driver<Message, Command, Output, Write, State> {
     return effect.after > this.#writeCount ? { ...effect, after: this.#writeCount } : effect;
   }
 
-  /** Checks `#isClosed` for each message, because an earlier effect may have closed the driver. */
+  /** Checks the lifetime for each message, because an earlier effect may have closed the driver. */
   #send({ to, message }: Outgoing<Message>): void {
     if (!this.#lifetime.isClosed) this.#options.send(to, message);
   }

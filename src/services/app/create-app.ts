@@ -3,6 +3,7 @@ import { INTERNALS } from '../../core/copies.ts';
 import { ClosedError, InvalidOptionError, QuorateError } from '../../core/errors.ts';
 import { pickOptions } from '../../core/options.ts';
 import { reasonOf } from '../../core/reason.ts';
+import { Reporter } from '../../core/report.ts';
 import { Lifetime } from '../../core/waiting/index.ts';
 import type { AnyState } from '../../replication/state/define.ts';
 import { isValidName, VALID_NAME } from '../../traffic/resilience/fleet/limit-store.ts';
@@ -36,6 +37,7 @@ export function partsOf(app: object): AppParts | undefined {
 export function createApp<State extends AnyState>(engine: AppEngine<State>, settings: AppSettings): RunningApp<State> {
   const parts: AppParts = { engine: engine as unknown as AppEngine, limiters: new Map() };
   const lifetime = new Lifetime('the app');
+  const warner = new Reporter(settings);
   let state: AppStatus['state'] = 'open';
   const startSagas = (): Coordinator => {
     if (engine.transactions === undefined) throw sagasUnsupportedError();
@@ -50,7 +52,7 @@ export function createApp<State extends AnyState>(engine: AppEngine<State>, sett
       return (parts.coordinator ??= startSagas());
     },
     rateLimiter: (name, rule) => getOrCreateLimiter(parts, settings, name, rule),
-    ready: (options) => engine.member?.ready(options) ?? waitForEngine(engine, settings, options),
+    ready: (options) => engine.member?.ready(options) ?? waitForEngine(engine, { ...settings, warner }, options),
     status: () => appStatusOf(parts, state),
     close: () => {
       // If `close` is called from code that holds a lock, do not wait for that code: it may be awaiting `close`.

@@ -2,7 +2,7 @@ import { isTemporary } from '../../core/error-meaning.ts';
 import { isQuorateError, QuorateError } from '../../core/errors.ts';
 import { checkNumber, checkOptionKeys } from '../../core/options.ts';
 import { reasonOf } from '../../core/reason.ts';
-import { Reporter } from '../../core/report.ts';
+import type { Warner } from '../../core/report.ts';
 import { systemClock } from '../../core/system.ts';
 import { checkSignal, retryTemporary, withTimeout } from '../../core/waiting/index.ts';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../../host/log/ready.ts';
@@ -12,14 +12,14 @@ import type { AppEngine, AppSettings } from './app.ts';
 /** Implements `ready` for an app that is not a member: reads a key until the engine answers. */
 export async function waitForEngine(
   { store, connectionProblems }: Pick<AppEngine, 'store' | 'connectionProblems'>,
-  settings: AppSettings,
+  settings: Pick<AppSettings, 'clock'> & { readonly warner: Warner },
   options: ReadyOptions = {},
 ): Promise<void> {
   const { timeoutMs = READY_TIMEOUT_MS, signal: callerSignal } = checkOptionKeys(
     'ready',
     options,
     'timeoutMs signal',
-    new Reporter(settings),
+    settings.warner,
   );
   checkNumber('timeoutMs', timeoutMs, { min: 0, max: Infinity, integer: false });
   const clock = settings.clock ?? systemClock;

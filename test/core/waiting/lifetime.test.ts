@@ -87,3 +87,11 @@ it('has an aborted signal if the signal is first read after `close`', async () =
   await lifetime.close();
   expect(lifetime.signal.aborted).toBe(true);
 });
+
+it('releases a resource that an open acquires after the part has closed', async () => {
+  const [lifetime, close] = [new Lifetime('the part'), vi.fn()];
+  await lifetime.close();
+  lifetime.own({ close });
+  await lifetime.close();
+  expect(close).toHaveBeenCalledOnce();
+});
