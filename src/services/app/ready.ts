@@ -12,7 +12,7 @@ import type { AppEngine, AppSettings } from './app.ts';
 /** Implements `ready` for an app that is not a member: reads a key until the engine answers. */
 export async function waitForEngine(
   { store, connectionProblems }: Pick<AppEngine, 'store' | 'connectionProblems'>,
-  settings: Pick<AppSettings, 'clock'> & { readonly warner: Warner },
+  settings: Pick<AppSettings, 'clock' | 'random'> & { readonly warner: Warner },
   options: ReadyOptions = {},
 ): Promise<void> {
   const { timeoutMs = READY_TIMEOUT_MS, signal: callerSignal } = checkOptionKeys(
