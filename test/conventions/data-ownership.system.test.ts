@@ -17,8 +17,8 @@ import { MemoryJournal } from '../../src/entries/storage/memory.ts';
 import { openStreams } from '../../src/entries/stream/node.ts';
 import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../src/entries/zab.ts';
-import { Notebook } from '../host/log/log-cluster.ts';
 import { temporaryDirectory } from '../storage/temporary-journal.ts';
+import { Notebook } from '../support/log-cluster.ts';
 
 const state = defineState({}, {}, {});
 const data = Uint8Array.of(1);

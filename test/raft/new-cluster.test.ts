@@ -9,7 +9,7 @@ import {
 import { MemoryJournal } from '../../src/entries/storage/memory.ts';
 import { withHeader } from '../../src/raft/leader-log/checkpoints.ts';
 import { decodeRecord, encodeRecord, snapshotHeader } from '../../src/raft/leader-log/record-codec.ts';
-import { WatchedJournal } from '../host/log/log-cluster.ts';
+import { WatchedJournal } from '../support/log-cluster.ts';
 
 const voters = (...ids: string[]): Configuration => configurationOf(ids.map((id) => ({ id, address: `old-${id}:1` })));
 const command = (index: number, term: number): RaftRecord => ({

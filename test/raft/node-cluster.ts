@@ -1,17 +1,9 @@
-import type { NodeId } from '../../src/entries/core.ts';
 import { RaftNode, type RaftNodeEvents, type RaftNodeOptions } from '../../src/entries/raft.ts';
-import { startLogCluster, type LogCluster, type MemberOptions } from '../host/log/log-cluster.ts';
+import { clusterStarter } from '../support/log-cluster.ts';
 
-export { line, numberedLines, Notebook, WatchedJournal, write } from '../host/log/log-cluster.ts';
+export { line, numberedLines, Notebook, WatchedJournal, write } from '../support/log-cluster.ts';
 
-type Options = RaftNodeOptions<string>;
-
-/** Starts a Raft cluster. See {@link startLogCluster}. */
-export function startCluster(
-  options: MemberOptions<Options> & { readonly ids?: readonly NodeId[] } = {},
-): Promise<LogCluster<RaftNode<string>, Options>> {
-  return startLogCluster<RaftNode<string>, Options>((all) => RaftNode.open(all), options);
-}
+export const startCluster = clusterStarter((options: RaftNodeOptions<string>) => RaftNode.open(options));
 
 /** Records every event of a node, in order. */
 export function recordEvents(node: RaftNode<string>): unknown[][] {

@@ -1,7 +1,8 @@
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import { Jobs, openSchedule, type Queue } from '../../../src/entries/jobs.ts';
-import { ModelEngine, overlay } from '../../services/jobs/model-engine.ts';
+import { ModelEngine } from '../../services/jobs/model-engine.ts';
 import { never } from '../../services/jobs/world.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { silentStore } from '../silent-store.ts';
 import type { Tables, WaitCheck } from '../table.ts';
 

@@ -11,7 +11,7 @@ import {
 } from '../../../src/entries/stream.ts';
 import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
 import { never } from '../../services/jobs/world.ts';
-import { overlay } from '../../services/stream/world.ts';
+import { overlay } from '../../support/engine-world.ts';
 import type { RowFixture, Tables, WaitCheck } from '../table.ts';
 
 type Options = { readonly signal?: AbortSignal; readonly timeoutMs?: number };

@@ -4,7 +4,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { openTcpTransport, type TcpTransport } from '../../../src/entries/transport/tcp.ts';
-import { Notebook } from '../../host/log/log-cluster.ts';
+import { Notebook } from '../../support/log-cluster.ts';
 
 /** A generous timeout for every wait in this file. */
 const WAIT_OPTIONS = { timeout: 60_000, interval: 5 };

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
-import { line, numberedLines, startLogCluster, type Open } from '../log/log-cluster.ts';
+import { line, numberedLines, startLogCluster, type Open } from '../../support/log-cluster.ts';
 
 type Options = RaftNodeOptions<string>;
 type OpenNode = Open<RaftNode<string>, Options>;

@@ -4,7 +4,7 @@ import { PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { budget } from '../../support/budget.ts';
-import { line, numberedLines, startLogCluster, type MemberOptions } from '../log/log-cluster.ts';
+import { line, numberedLines, startLogCluster, type MemberOptions } from '../../support/log-cluster.ts';
 
 type Options = RaftNodeOptions<string>;
 type Node = RaftNode<string> | ZabNode<string> | PrimaryBackupNode<string>;

@@ -3,7 +3,7 @@ import type { LogNodeOptions, ReplicatedLog } from '../../../src/entries/host.ts
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
-import { startLogCluster, write } from '../log/log-cluster.ts';
+import { startLogCluster, write } from '../../support/log-cluster.ts';
 
 type Node = ReplicatedLog<string> & Pick<RaftNode<string>, 'changeMembers'>;
 type Options = LogNodeOptions<string>;

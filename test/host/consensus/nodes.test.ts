@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { uncaughtDuring } from '../../raft/node-cluster.ts';
-import { Notebook } from '../log/log-cluster.ts';
+import { Notebook } from '../../support/log-cluster.ts';
 
 interface Options {
   readonly journal?: Journal;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import type { JournalRecord } from '../../../src/entries/core.ts';
 import { appendRecords } from '../../../src/host/driver/append-records.ts';
-import { WatchedJournal } from '../log/log-cluster.ts';
+import { WatchedJournal } from '../../support/log-cluster.ts';
 
 /** Creates records of the given sizes, in KiB. */
 const records = (...sizes: readonly number[]): JournalRecord[] =>

@@ -4,7 +4,7 @@ import { RaftNode } from '../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { setAddresses, MemberAddresses } from '../../../src/host/driver/member-addresses.ts';
-import { Notebook } from '../log/log-cluster.ts';
+import { Notebook } from '../../support/log-cluster.ts';
 
 /** Creates a transport for node `a` that stores addresses in lower case. Unless `silent`, `status()` lists them. */
 function transport(silent = false): { transport: Transport; addresses: Map<NodeId, string> } {

@@ -5,7 +5,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
-import { line, startLogCluster, write } from './log-cluster.ts';
+import { line, startLogCluster, write } from '../../support/log-cluster.ts';
 
 type Options = LogNodeOptions<string>;
 type Open = (options: Options) => Promise<ReplicatedLog<string>>;

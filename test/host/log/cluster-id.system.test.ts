@@ -16,7 +16,7 @@ import { LeaderRoute, serveClients } from '../../../src/host/sessions/leader-rou
 import { leaderLogCodec } from '../../../src/raft/leader-log/message-codec.ts';
 import { StateCluster } from '../../replication/state/cluster.ts';
 import { seedsFor } from '../../support/budget.ts';
-import { line, startLogCluster, write } from './log-cluster.ts';
+import { line, startLogCluster, write } from '../../support/log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly heartbeatIntervalMs?: number };
 type Node = RaftNode<string> | ZabNode<string> | MultiPaxosNode<string>;

@@ -5,8 +5,8 @@ import { RaftNode } from '../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
+import { line, Notebook } from '../../support/log-cluster.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
-import { line, Notebook } from './log-cluster.ts';
 
 describe.each([
   ['Raft', RaftNode],

@@ -6,8 +6,8 @@ import { RaftNode } from '../../../src/entries/raft.ts';
 import { createTransport, type CustomTransport } from '../../../src/entries/transport/custom.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
+import { line, LogCluster, numberedLines, write } from '../../support/log-cluster.ts';
 import { asPreviousRelease } from '../../transport/previous-release.ts';
-import { line, LogCluster, numberedLines, write } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & {
   electionTimeoutMs?: number;

@@ -6,7 +6,7 @@ import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
-import { Notebook } from './log-cluster.ts';
+import { Notebook } from '../../support/log-cluster.ts';
 
 type Open = (options: LogNodeOptions<string>) => Promise<ReplicatedLog<string>>;
 

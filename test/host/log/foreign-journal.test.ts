@@ -7,8 +7,8 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { newIdentity, requireJournalOwner } from '../../../src/host/driver/group.ts';
+import { line, Notebook, startLogCluster } from '../../support/log-cluster.ts';
 import { catchWarnings } from '../../support/warnings.ts';
-import { line, Notebook, startLogCluster } from './log-cluster.ts';
 
 const members = { a: null, b: null, c: null };
 const stateMachine = { apply: () => [], snapshot: () => [], restore: () => {} };

@@ -3,7 +3,7 @@ import type { LogNodeOptions, MembershipChange } from '../../../src/entries/host
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
-import { startLogCluster, write } from './log-cluster.ts';
+import { startLogCluster, write } from '../../support/log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly leaseReads?: boolean };
 type Node = RaftNode<string> | ZabNode<string> | MultiPaxosNode<string>;

@@ -3,7 +3,7 @@ import { NotReadyError, type LogNodeOptions } from '../../../src/entries/host.ts
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { uncaughtDuring } from '../../raft/node-cluster.ts';
-import { line, startLogCluster, write, type MemberOptions } from './log-cluster.ts';
+import { line, startLogCluster, write, type MemberOptions } from '../../support/log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly stalledWriteMs?: number; readonly logMemoryBytes?: number };
 type Node = RaftNode<string> | MultiPaxosNode<string>;

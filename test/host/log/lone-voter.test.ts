@@ -8,8 +8,8 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
+import { line, Notebook, startLogCluster, type LogCluster, type MemberOptions } from '../../support/log-cluster.ts';
 import { catchWarnings } from '../../support/warnings.ts';
-import { line, Notebook, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly leaseReads?: boolean };
 type Node = RaftNode<string> | ZabNode<string> | MultiPaxosNode<string>;

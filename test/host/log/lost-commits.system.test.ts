@@ -9,7 +9,7 @@ import {
 import { replay } from '../../../src/raft/leader-log/state.ts';
 import { initialState } from '../../../src/raft/state.ts';
 import { seedsFor } from '../../support/budget.ts';
-import { numberedLines, startLogCluster } from './log-cluster.ts';
+import { numberedLines, startLogCluster } from '../../support/log-cluster.ts';
 import {
   runDataLossScenario,
   commit,

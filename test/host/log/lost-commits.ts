@@ -4,7 +4,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
-import { line, numberedLines, startLogCluster, type LogCluster } from './log-cluster.ts';
+import { line, numberedLines, startLogCluster, type LogCluster } from '../../support/log-cluster.ts';
 
 export type Options = LogNodeOptions<string> & {
   readonly electionTimeoutMs?: number;

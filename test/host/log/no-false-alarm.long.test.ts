@@ -6,7 +6,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { seedsFor } from '../../support/budget.ts';
-import { line, startLogCluster, write, type LogCluster } from './log-cluster.ts';
+import { line, startLogCluster, write, type LogCluster } from '../../support/log-cluster.ts';
 
 type Options = LogNodeOptions<string> & {
   readonly trailingEntries?: number;

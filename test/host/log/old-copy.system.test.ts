@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { numberedLines, startLogCluster, write } from './log-cluster.ts';
+import { numberedLines, startLogCluster, write } from '../../support/log-cluster.ts';
 import { protocols, revert, type Cluster, type Node, type Options } from './lost-commits.ts';
 
 async function rejoin(cluster: Cluster, leader: Node, id: string): Promise<void> {

@@ -9,7 +9,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { isThorough } from '../../support/budget.ts';
-import { line, startLogCluster, type LogCluster, type MemberOptions } from './log-cluster.ts';
+import { line, startLogCluster, type LogCluster, type MemberOptions } from '../../support/log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number; readonly stalledWriteMs?: number };
 type Node = RaftNode<string> | ZabNode<string> | MultiPaxosNode<string>;

@@ -6,7 +6,7 @@ import { RaftNode } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { registerIdentity, MAX_KNOWN_IDENTITIES } from '../../../src/host/consensus/admission.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
-import { numberedLines, startLogCluster, write, type LogCluster } from './log-cluster.ts';
+import { numberedLines, startLogCluster, write, type LogCluster } from '../../support/log-cluster.ts';
 
 type Options = LogNodeOptions<string> & { readonly electionTimeoutMs?: number };
 type Node = RaftNode<string> | ZabNode<string> | PrimaryBackupNode<string> | MultiPaxosNode<string>;

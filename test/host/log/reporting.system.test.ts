@@ -9,9 +9,16 @@ import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { uncaughtDuring } from '../../raft/node-cluster.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
+import {
+  line,
+  numberedLines,
+  Notebook,
+  startLogCluster,
+  write,
+  type MemberOptions,
+} from '../../support/log-cluster.ts';
 import { catchWarnings } from '../../support/warnings.ts';
 import { memoryNodeOptions } from './house-scenes.ts';
-import { line, numberedLines, Notebook, startLogCluster, write, type MemberOptions } from './log-cluster.ts';
 
 type Node = RaftNode<string>;
 type Options = LogNodeOptions<string> & { readonly trailingEntries?: number; readonly maxTrailingEntries?: number };

@@ -5,8 +5,8 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
+import { line, startLogCluster, write, type LogCluster } from '../../support/log-cluster.ts';
 import { catchWarnings } from '../../support/warnings.ts';
-import { line, startLogCluster, write, type LogCluster } from './log-cluster.ts';
 
 /** The message size options of the protocols. */
 interface Sizes {

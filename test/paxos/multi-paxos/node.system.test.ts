@@ -3,7 +3,7 @@ import type { NodeId, Transport } from '../../../src/entries/core.ts';
 import { openRequests } from '../../../src/entries/host.ts';
 import { choose, flexible } from '../../../src/entries/quorum.ts';
 import { snapshotHeader } from '../../../src/paxos/multi-paxos/record-codec.ts';
-import { line, numberedLines, write } from '../../host/log/log-cluster.ts';
+import { line, numberedLines, write } from '../../support/log-cluster.ts';
 import { startCluster } from './node-setup.ts';
 
 const member = (id: string, address: string | null = null) => ({ id, address });

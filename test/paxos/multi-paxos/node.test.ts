@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { choose, flexible } from '../../../src/entries/quorum.ts';
-import { line, numberedLines, write } from '../../host/log/log-cluster.ts';
+import { line, numberedLines, write } from '../../support/log-cluster.ts';
 import { startCluster } from './node-setup.ts';
 
 describe('MultiPaxosNode', () => {

@@ -145,7 +145,8 @@ describe('RegisterNode', () => {
     const cluster = newCluster();
     const [a] = await cluster.startAll();
     await cluster.settled(a.change('k', 'add', 1));
-    await cluster.stop('a', { wipe: true });
+    await cluster.stop('a');
+    cluster.wipe('a');
     const again = await cluster.start('a');
     let admitted = 0;
     again.on('admitted', () => admitted++);

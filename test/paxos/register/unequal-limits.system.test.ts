@@ -42,7 +42,8 @@ describe('a register node whose peers have a lower message size limit', () => {
     const { cluster, a } = await startUnequal();
     const keys = Array.from({ length: 300 }, (_, i) => `key-${i}`);
     for (const key of keys) await cluster.settled(a.change(key, 'set', 'x'.repeat(300)));
-    await cluster.stop('b', { wipe: true });
+    await cluster.stop('b');
+    cluster.wipe('b');
     const b = await cluster.start('b');
     await cluster.until('it takes part', () => b.status().admitted);
     expect(b.status().registers).toBe(300);

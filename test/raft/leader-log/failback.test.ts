@@ -4,7 +4,7 @@ import { RaftNode, type FollowerStatus, type RaftNodeOptions } from '../../../sr
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import { resolveFailback, runFailback } from '../../../src/raft/leader-log/node/failback.ts';
-import { numberedLines, startLogCluster, write, type AnyNode, type Open } from '../../host/log/log-cluster.ts';
+import { numberedLines, startLogCluster, write, type AnyNode, type Open } from '../../support/log-cluster.ts';
 
 it.each<[string, Open<AnyNode, RaftNodeOptions<string>>]>([
   ['Raft', (options) => RaftNode.open(options)],

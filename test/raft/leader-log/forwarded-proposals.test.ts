@@ -3,6 +3,8 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
+import { intercept } from '../../host/requests/intercept.ts';
+import { openOnStore } from '../../services/primary-backup/node-store.ts';
 import {
   line,
   Notebook,
@@ -11,9 +13,7 @@ import {
   write,
   type MemberOptions,
   type Open,
-} from '../../host/log/log-cluster.ts';
-import { intercept } from '../../host/requests/intercept.ts';
-import { openOnStore } from '../../services/primary-backup/node-store.ts';
+} from '../../support/log-cluster.ts';
 
 type Options = RaftNodeOptions<string>;
 type OpenNode = Open<RaftNode<string>, Options>;

@@ -9,13 +9,11 @@ import {
   type Replica,
   type StateClient,
 } from '../../../src/entries/state.ts';
-import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import type { CollectionKind } from '../../../src/replication/state/collections/collection.ts';
-import { VirtualTime } from '../../support/virtual-time.ts';
+import { ids, MemberCluster } from '../../support/member-cluster.ts';
 
-export const ids: readonly NodeId[] = ['a', 'b', 'c'];
+export { ids };
 
 /** The options of a test cluster for each protocol. */
 export const logs: Readonly<Record<string, TestClusterOptions>> = {
@@ -38,10 +36,8 @@ export function loggingCalls<State extends AnyState>(state: State): State {
 export const FEW_HEARTBEATS = { electionTimeoutMs: 5000, heartbeatIntervalMs: 2500 } as const;
 
 /** The replicas and clients of a replicated state, on one virtual clock. */
-export class StateCluster<State extends AnyState> extends VirtualTime {
-  network = new MemoryNetwork({ clock: this.clock });
+export class StateCluster<State extends AnyState> extends MemberCluster {
   readonly replicas = new Map<NodeId, Replica<State>>();
-  readonly #journals = new Map<NodeId, MemoryJournal>();
   readonly #random = seededRandom(1);
 
   /** Starts three members, and waits for a leader. */
@@ -66,27 +62,17 @@ export class StateCluster<State extends AnyState> extends VirtualTime {
   }
 
   /** Opens a member, reusing its journal if it ran before. */
-  async open(
-    id: NodeId,
-    state: State,
-    options: object = {},
-    transport: Transport = this.network.transport(id),
-  ): Promise<Replica<State>> {
-    const journal = this.#journals.get(id) ?? new MemoryJournal();
-    this.#journals.set(id, journal);
-    const { clock } = this;
-    const random = this.#random;
-    const bootstrap = { members: Object.fromEntries(ids.map((member) => [member, null])) };
+  async open(id: NodeId, state: State, options: object = {}, transport?: Transport): Promise<Replica<State>> {
     const seed = id.charCodeAt(0);
-    const allOptions = { transport, journal, clock, random, state, seed, ...bootstrap, ...options };
+    const allOptions = { ...this.memberParts(id, transport), random: this.#random, state, seed, ...options };
     const replica = await this.settled(openReplica<State>(allOptions));
     this.replicas.set(id, replica);
     return replica;
   }
 
   client(state: State, options: object = {}): StateClient<State> {
-    const transport = this.network.transport(`client-${Math.floor(this.#random() * 1e9)}`);
-    return openClient({ transport, members: ids, state, clock: this.clock, random: this.#random, ...options });
+    const parts = this.clientParts(`client-${Math.floor(this.#random() * 1e9)}`);
+    return openClient({ ...parts, state, random: this.#random, ...options });
   }
 
   get leader(): Replica<State> | undefined {

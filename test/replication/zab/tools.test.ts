@@ -3,7 +3,7 @@ import { logEvents, Metrics, raftMetrics, type Collector, type MemberReading } f
 import type { AsyncPrimaryBackupNode, PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
 import type { RaftNode } from '../../../src/entries/raft.ts';
 import { ZabNode, type ZabNodeOptions } from '../../../src/entries/zab.ts';
-import { startLogCluster, write } from '../../host/log/log-cluster.ts';
+import { startLogCluster, write } from '../../support/log-cluster.ts';
 
 const start = () => startLogCluster((options: ZabNodeOptions<string>) => ZabNode.open(options), {});
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { Adder } from '../../../src/services/jobs/adder.ts';
 import { JobsLink } from '../../../src/services/jobs/link.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { drive } from './drive.ts';
 import { newJobs } from './embedded/job-builders.ts';
-import { overlay } from './model-engine.ts';
 import { range, World } from './world.ts';
 import { manyJobs, MIB, recordingAdd } from './adding-fixtures.ts';
 

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import type { JobEngine } from '../../../src/entries/jobs.ts';
 import { jobEngineCases, VirtualClock } from '../../../src/entries/testing.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { failureOf, runCases } from '../../tools/testing/conformance/run-cases.ts';
 import { drive } from './drive.ts';
-import { ModelEngine, overlay } from './model-engine.ts';
+import { ModelEngine } from './model-engine.ts';
 
 type Flaw = (model: JobEngine) => Partial<JobEngine>;
 
@@ -11,7 +12,7 @@ function casesOf(flaw: Flaw = () => ({})) {
   const clock = new VirtualClock(0, 1.8e12);
   const place = () => {
     const model = new ModelEngine(clock);
-    const engine = overlay(model, flaw(model));
+    const engine = overlay<JobEngine>(model, flaw(model));
     return { open: () => engine };
   };
   return jobEngineCases({ place, clock }).map(({ name, run }) => ({

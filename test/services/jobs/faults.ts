@@ -1,7 +1,7 @@
 import { QuorateError, type Clock } from '../../../src/entries/core.ts';
 import type { JobEngine } from '../../../src/entries/jobs.ts';
 import type { VirtualClock } from '../../../src/entries/testing.ts';
-import { overlay } from './model-engine.ts';
+import { overlay } from '../../support/engine-world.ts';
 
 /** The clock of one process, whose timers wait while it is frozen. */
 export interface ProcessClock extends Clock {

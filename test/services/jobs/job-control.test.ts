@@ -12,8 +12,8 @@ import {
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { retryDead } from '../../../src/services/jobs/operate.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { drive } from './drive.ts';
-import { overlay } from './model-engine.ts';
 import { range, World } from './world.ts';
 
 const NOW = Date.UTC(2027, 6, 1);

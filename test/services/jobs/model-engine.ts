@@ -342,13 +342,3 @@ export class ModelEngine implements Seam.JobEngine {
     return value;
   }
 }
-
-/** Wraps an engine, replacing the members given in `overrides`. */
-export function overlay(engine: Seam.JobEngine, overrides: Partial<Seam.JobEngine>): Seam.JobEngine {
-  return new Proxy(engine, {
-    get(_, name: keyof Seam.JobEngine) {
-      const member = overrides[name] ?? engine[name];
-      return typeof member === 'function' ? member.bind(engine) : member;
-    },
-  });
-}

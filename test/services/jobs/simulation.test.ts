@@ -5,9 +5,10 @@ import { Jobs, type Job, type JobEngine, type JobState, type QueueOptions } from
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { budget, seedsFor } from '../../support/budget.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { drive } from './drive.ts';
 import { FaultyLink, freezableClock, type ProcessClock } from './faults.ts';
-import { ModelEngine, overlay } from './model-engine.ts';
+import { ModelEngine } from './model-engine.ts';
 import { never, range } from './world.ts';
 
 const [TTL_MS, SLOT_MS, FAULT_PHASE_MS] = [900, 1000, budget(8000, 15_000)];

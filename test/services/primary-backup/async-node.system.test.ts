@@ -1,5 +1,5 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { line, numberedLines } from '../../host/log/log-cluster.ts';
+import { line, numberedLines } from '../../support/log-cluster.ts';
 import { errorLike, startAsynchronous, type Setup } from './node-cluster.ts';
 
 /** Starts a cluster in which `a` has acknowledged two lines that its successor `b` lacks. `a` is still partitioned. */

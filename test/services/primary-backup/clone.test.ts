@@ -3,7 +3,7 @@ import { PrimaryBackupNode } from '../../../src/entries/primary-backup.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { setRedirect } from '../../../src/host/driver/member-addresses.ts';
 import { MAX_ENDS } from '../../../src/services/primary-backup/record.ts';
-import { Notebook } from '../../host/log/log-cluster.ts';
+import { Notebook } from '../../support/log-cluster.ts';
 import { errorLike, KEY, startSynchronous } from './node-cluster.ts';
 
 const IDS = ['a', 'b'];

@@ -9,7 +9,7 @@ import {
 } from '../../../src/entries/primary-backup.ts';
 import { SessionReplica } from '../../../src/entries/session-token.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
-import { line, startLogCluster, type LogCluster, type MemberOptions } from '../../host/log/log-cluster.ts';
+import { line, startLogCluster, type LogCluster, type MemberOptions } from '../../support/log-cluster.ts';
 import { StoreLink } from './node-store.ts';
 
 export const KEY = 'orders/primary';

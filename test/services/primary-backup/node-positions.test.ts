@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { initialState } from '../../../src/entries/primary-backup.ts';
 import { AppliedPosition } from '../../../src/services/primary-backup/node-positions.ts';
-import { line, numberedLines } from '../../host/log/log-cluster.ts';
+import { line, numberedLines } from '../../support/log-cluster.ts';
 import { startAsynchronous, startSynchronous, type Setup } from './node-cluster.ts';
 
 describe('a read with a token', () => {

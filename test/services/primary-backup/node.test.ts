@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { line, numberedLines } from '../../host/log/log-cluster.ts';
+import { line, numberedLines } from '../../support/log-cluster.ts';
 import { errorLike, startWithStaleSurvivor, startAsynchronous, startSynchronous } from './node-cluster.ts';
 
 const THREE = ['a', 'b', 'c'];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/entries/core.ts';
-import { line } from '../../host/log/log-cluster.ts';
 import { seedsFor } from '../../support/budget.ts';
+import { line } from '../../support/log-cluster.ts';
 import { KEY, startSynchronous } from './node-cluster.ts';
 
 /**

@@ -4,9 +4,9 @@ import type { StreamEngine } from '../../../src/entries/stream.ts';
 import { streamEngineCases, VirtualClock } from '../../../src/entries/testing.ts';
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import { MemoryStreamEngine } from '../../../src/services/stream/memory.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { failureOf, runCases } from '../../tools/testing/conformance/run-cases.ts';
 import { drive } from '../jobs/drive.ts';
-import { overlay } from './world.ts';
 
 type Flaw = (engine: StreamEngine) => Partial<StreamEngine>;
 

@@ -2,11 +2,12 @@ import { describe, expect, it, vi } from 'vitest';
 import { ClosedError, type Clock } from '../../../src/entries/core.ts';
 import { FinalError, storeGroups, type StreamEngine } from '../../../src/entries/stream.ts';
 import { resolveConsumerRules } from '../../../src/services/stream/groups/rules.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { Owners } from '../coordination/owners.ts';
 import { unavailable, never, range } from '../jobs/world.ts';
 import { failWhen, numberStream } from './number-stream.ts';
 import { infoOf, recordOf } from './samples.ts';
-import { overlay, World } from './world.ts';
+import { World } from './world.ts';
 
 describe('consumer ordering', () => {
   it("handles each key's records in order, and different keys concurrently", async () => {

@@ -2,7 +2,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { memoryStreams, Streams, toStream, type Stream, type StreamRecord } from '../../../src/entries/stream.ts';
 import { Outbox, sqliteDatabase, type OutboxMessage } from '../../../src/entries/transaction.ts';
-import { overlay } from './world.ts';
+import { overlay } from '../../support/engine-world.ts';
 
 let outbox: Outbox;
 let streams: Streams;

@@ -8,9 +8,10 @@ import { Projection, type DeliveryIn, type GroupEngine, type StreamEngine } from
 import { CrashDetector } from '../../../src/services/stream/groups/crash-detector.ts';
 import type { CommitMetadata } from '../../../src/services/stream/groups/offset-committer.ts';
 import { resume } from '../../../src/services/stream/groups/resume.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { never, range } from '../jobs/world.ts';
 import { numberStream } from './number-stream.ts';
-import { overlay, World } from './world.ts';
+import { World } from './world.ts';
 
 /** A stream with three records, and a consumer database that can be backed up, restored and wiped. */
 async function setUpLedger() {

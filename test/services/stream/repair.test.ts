@@ -6,9 +6,9 @@ import { Projection, type ConsumeOptions } from '../../../src/entries/stream.ts'
 import { stuckRecordsOf } from '../../../src/services/stream/groups/failure-tracker.ts';
 import { findDeadLetter, pageDeadLetters, readRecordAt } from '../../../src/services/stream/operate.ts';
 import { replayDeadLetters, skipStuckRecord } from '../../../src/services/stream/repair.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { test as testOnKafka } from './kafka/engine-fixtures.ts';
 import { failWhen, numberStream } from './number-stream.ts';
-import { overlay } from './world.ts';
 
 const RETRYING = { maxAttempts: Infinity, backoffMs: 20_000, maxBackoffMs: 20_000, ttlMs: 300_000 };
 

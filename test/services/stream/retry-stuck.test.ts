@@ -3,8 +3,8 @@ import { QuorateError } from '../../../src/core/errors.ts';
 import type { GroupRequest, StreamEngine } from '../../../src/entries/stream.ts';
 import { findDeadLetter } from '../../../src/services/stream/operate.ts';
 import { replayDeadLetters, retryStuckRecord, skipStuckRecord } from '../../../src/services/stream/repair.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { failWhen, numberStream } from './number-stream.ts';
-import { overlay } from './world.ts';
 
 const AT = { partition: 0, offset: 0 };
 

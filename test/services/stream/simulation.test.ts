@@ -8,10 +8,11 @@ import { storeGroups, Streams, type StreamEngine, type StreamRecord } from '../.
 import { createStore } from '../../../src/services/coordination/create-store.ts';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
 import { budget, seedsFor } from '../../support/budget.ts';
+import { overlay } from '../../support/engine-world.ts';
 import { SimulatedProcess } from '../coordination/simulated-process.ts';
 import { drive } from '../jobs/drive.ts';
 import { unavailable, never, range } from '../jobs/world.ts';
-import { overlay, World } from './world.ts';
+import { World } from './world.ts';
 
 const [FAULT_PHASE_MS, TTL_MS, PARTITIONS] = [budget(5000, 12_000), 1000, 3];
 

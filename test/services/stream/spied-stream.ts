@@ -1,5 +1,6 @@
 import { vi } from 'vitest';
-import { overlay, World } from './world.ts';
+import { overlay } from '../../support/engine-world.ts';
+import { World } from './world.ts';
 
 /** Opens a stream whose engine reads are spied on and take 5 ms each. */
 export function spiedStream(partitions: number) {

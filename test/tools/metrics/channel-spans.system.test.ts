@@ -6,10 +6,10 @@ import { MultiPaxosNode, type MultiPaxosNodeOptions } from '../../../src/entries
 import { defineService, implement, method, rpcClient, rpcServer, type } from '../../../src/entries/rpc.ts';
 import { defineState, map, type StateClient } from '../../../src/entries/state.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { line, startLogCluster } from '../../host/log/log-cluster.ts';
 import { startCluster } from '../../raft/node-cluster.ts';
 import { StateCluster } from '../../replication/state/cluster.ts';
 import { StoreCluster } from '../../services/coordination/embedded/store-cluster.ts';
+import { line, startLogCluster } from '../../support/log-cluster.ts';
 import { Traces } from './real-opentelemetry.ts';
 
 const state = defineState(

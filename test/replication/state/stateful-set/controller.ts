@@ -11,7 +11,7 @@ import type { ZabNode } from '../../../../src/entries/zab.ts';
 import { openPod } from '../../../../src/replication/state/stateful-set/pod.ts';
 import { firstPods, type PodSet } from '../../../../src/replication/state/stateful-set/set.ts';
 import { VOLUME_ID_LENGTH, type Volume } from '../../../../src/replication/state/stateful-set/volume.ts';
-import { line, Notebook } from '../../../host/log/log-cluster.ts';
+import { line, Notebook } from '../../../support/log-cluster.ts';
 
 export const ELECTION_MS = 100;
 export const MAX_PODS = 7;

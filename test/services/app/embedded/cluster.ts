@@ -1,8 +1,6 @@
 import { onTestFinished } from 'vitest';
 import type { AnyState } from '../../../../src/entries/state.ts';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import { memorySegmentFiles } from '../../../../src/entries/stream/embedded.ts';
-import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
 import { openAppClient, type AppClient } from '../../../../src/services/app/embedded/client.ts';
 import {
@@ -11,23 +9,18 @@ import {
   type AppReplicaOptions,
 } from '../../../../src/services/app/embedded/member.ts';
 import type { EmbeddedParts } from '../../../../src/services/app/embedded/parts.ts';
+import { MemberCluster } from '../../../support/member-cluster.ts';
 import { drive } from '../../jobs/drive.ts';
 
 /** An in-memory cluster of app members. Call its methods inside {@link inCluster}. */
-class Cluster {
-  readonly clock = new VirtualClock(0, 1.8e12);
-  readonly network: MemoryNetwork;
-  readonly errors: unknown[] = [];
-  readonly #ids: readonly string[];
+class Cluster extends MemberCluster {
   readonly #running = new Map<string, Pick<AppMember, 'close' | 'store'>>();
   readonly #clients: Pick<AppClient, 'close'>[] = [];
-  readonly #disks = new Map<string, Pick<AppReplicaOptions, 'journal' | 'files'>>();
-  readonly #common = { clock: this.clock, onError: (error: unknown) => void this.errors.push(error) };
+  readonly #files = new Map<string, AppReplicaOptions['files']>();
 
   constructor(ids: readonly string[], latencyMs: number) {
+    super(ids, 1.8e12);
     this.network = new MemoryNetwork({ clock: this.clock, latencyMs });
-    this.#ids = ids;
-    for (const id of ids) this.#disks.set(id, { journal: new MemoryJournal(), files: memorySegmentFiles() });
   }
 
   /** Starts or restarts a member. */
@@ -36,22 +29,18 @@ class Cluster {
     options: Partial<AppReplicaOptions<State>> = {},
   ): Promise<AppMember<State>> {
     await this.stop(id);
-    const members = Object.fromEntries(this.#ids.map((member) => [member, null]));
-    const memberOptions = {
-      ...this.#disks.get(id)!,
-      transport: options.transport ?? this.network.transport(id),
-      seed: id.charCodeAt(0),
-    };
-    const app = await openAppReplica<State>({ ...this.#common, ...memberOptions, members, ...options });
+    const files = this.#files.getOrInsertComputed(id, () => memorySegmentFiles());
+    const parts = { ...this.memberParts(id, options.transport), files, seed: id.charCodeAt(0), onError: this.onError };
+    const app = await openAppReplica<State>({ ...parts, ...options });
     this.#running.set(id, app);
     return app;
   }
 
   /** Starts all members, makes the first the leader, and returns it. */
   async startAll<State extends AnyState>(options: Partial<AppReplicaOptions<State>> = {}): Promise<AppMember<State>> {
-    const [first] = await Promise.all(this.#ids.map((id) => this.start(id, options)));
+    const [first] = await Promise.all(this.ids.map((id) => this.start(id, options)));
     await first!.member.ready();
-    await first!.member.transferLeadership(this.#ids[0]);
+    await first!.member.transferLeadership(this.ids[0]);
     return first!;
   }
 
@@ -61,8 +50,7 @@ class Cluster {
   }
 
   client<State extends AnyState>(state?: State): AppClient<State> {
-    const transport = this.network.transport(`client-${this.#clients.length}`);
-    const client = openAppClient<State>({ ...this.#common, transport, members: this.#ids, state });
+    const client = openAppClient<State>({ ...this.clientParts(), onError: this.onError, state });
     this.#clients.push(client);
     return client;
   }

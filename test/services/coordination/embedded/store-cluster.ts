@@ -11,21 +11,16 @@ import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import { accessOf } from '../../../../src/services/coordination/embedded/access.ts';
 import { SilentNetwork } from '../../../replication/state/silent-network.ts';
 import { copyOf } from '../../../storage/copy.ts';
-import { VirtualTime } from '../../../support/virtual-time.ts';
+import { ids, MemberCluster } from '../../../support/member-cluster.ts';
 
-export const ids: readonly NodeId[] = ['a', 'b', 'c'];
-
-/** These tests cause failures on purpose. */
-const onError = (): void => {};
+export { ids };
 
 /** A cluster of store members and clients that share a virtual clock. */
-export class StoreCluster extends VirtualTime {
-  readonly network = new SilentNetwork({ clock: this.clock });
+export class StoreCluster extends MemberCluster {
+  override readonly network = new SilentNetwork({ clock: this.clock });
   readonly members = new Map<NodeId, StoreMember>();
   readonly random: () => number;
-  readonly #journals = new Map<NodeId, MemoryJournal>();
   readonly #transports = new Map<NodeId, Transport>();
-  #clients = 0;
 
   /** Extra options for members that are opened from now on. */
   optionsOf: (id: NodeId) => Partial<StoreReplicaOptions> = () => ({});
@@ -50,15 +45,12 @@ export class StoreCluster extends VirtualTime {
    * @param openingMs - how long the member is reachable before it handles messages, as happens in older versions
    */
   async open(id: NodeId, openingMs = 0): Promise<void> {
-    const journal = this.#journals.get(id) ?? new MemoryJournal();
-    this.#journals.set(id, journal);
-    const { clock, random } = this;
-    const members = Object.fromEntries(ids.map((member) => [member, null]));
+    const { random, onError } = this;
     const seed = Math.floor(random() * 2 ** 32);
-    const transport = this.network.transport(id);
-    this.#transports.set(id, transport);
-    if (openingMs > 0) await clock.run(openingMs);
-    const given = { transport, journal, clock, random, seed, members, onError, ...this.optionsOf(id) };
+    const parts = this.memberParts(id);
+    this.#transports.set(id, parts.transport);
+    if (openingMs > 0) await this.clock.run(openingMs);
+    const given = { ...parts, random, seed, onError, ...this.optionsOf(id) };
     this.members.set(id, await this.settled(openStoreReplica(given)));
   }
 
@@ -71,23 +63,22 @@ export class StoreCluster extends VirtualTime {
   /** Kills all members and replaces them with a new, empty cluster. */
   async replace(): Promise<void> {
     for (const id of ids) await this.kill(id);
-    this.#journals.clear();
+    this.journals.clear();
     for (const id of ids) await this.open(id);
     await this.until(() => this.leader !== undefined);
   }
 
   /** Returns a copy of a member's current journal. */
   backUp(id: NodeId): Promise<MemoryJournal> {
-    return copyOf(this.#journals.get(id)!);
+    return copyOf(this.journals.get(id)!);
   }
 
   /** Kills all members and replaces them with a new cluster restored from `backup`. */
   async restore(backup: MemoryJournal): Promise<void> {
     for (const id of ids) await this.kill(id);
-    const members = Object.fromEntries(ids.map((member) => [member, null]));
     for (const node of ids) {
-      this.#journals.set(node, new MemoryJournal());
-      await seedNewCluster(backup, this.#journals.get(node)!, { node, members });
+      this.journals.set(node, new MemoryJournal());
+      await seedNewCluster(backup, this.journals.get(node)!, { node, members: this.initialMembers });
       await this.open(node);
     }
     await this.until(() => this.leader !== undefined);
@@ -114,12 +105,8 @@ export class StoreCluster extends VirtualTime {
   }
 
   client(): { readonly id: NodeId; readonly store: CoordinationStore } {
-    const id = `client-${++this.#clients}`;
-    const { clock, random } = this;
-    return {
-      id,
-      store: openStoreClient({ transport: this.network.transport(id), members: ids, clock, random, onError }),
-    };
+    const parts = this.clientParts();
+    return { id: parts.transport.id, store: openStoreClient({ ...parts, random: this.random, onError: this.onError }) };
   }
 
   /** Disconnects a member or client from all members, or reconnects it if `isCut` is false. */

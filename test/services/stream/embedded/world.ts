@@ -1,10 +1,7 @@
 import type { EventEmitter } from 'node:events';
-import type { Journal } from '../../../../src/entries/core.ts';
-import { MemoryJournal } from '../../../../src/entries/storage/memory.ts';
 import type { NewRecord, StoredRecord, StreamEngine, StreamInfo } from '../../../../src/entries/stream.ts';
 import * as Embedded from '../../../../src/entries/stream/embedded.ts';
-import { VirtualClock } from '../../../../src/entries/testing.ts';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
+import { MemberCluster } from '../../../support/member-cluster.ts';
 import { drive } from '../../jobs/drive.ts';
 
 type Call = keyof Embedded.SegmentFiles;
@@ -84,19 +81,14 @@ class Volume {
 }
 
 /** An in-memory cluster of stream members, on a virtual clock. */
-export class World {
-  readonly clock = new VirtualClock(0, 1.8e12);
-  readonly network = new MemoryNetwork({ clock: this.clock });
-  readonly errors: unknown[] = [];
+export class World extends MemberCluster {
   readonly running = new Map<string, Embedded.MemberStreams>();
   readonly volumes = new Map<string, Volume>();
-  readonly ids: readonly string[];
-  readonly #journals = new Map<string, Journal>();
   readonly #options: Partial<Embedded.StreamsReplicaOptions>;
   readonly #clients: Embedded.ClientStreams[] = [];
 
   constructor(ids: readonly string[], options: Partial<Embedded.StreamsReplicaOptions> = {}) {
-    this.ids = ids;
+    super(ids, 1.8e12);
     this.#options = options;
   }
 
@@ -116,21 +108,14 @@ export class World {
   }
 
   async start(id: string, more: Partial<Embedded.StreamsReplicaOptions> = {}): Promise<Embedded.MemberStreams> {
-    const journal = this.#journals.get(id) ?? this.#journals.set(id, new MemoryJournal()).get(id)!;
-    const transport = this.network.transport(id);
-    const members = Object.fromEntries(this.ids.map((member) => [member, null]));
-    const parts = { transport, journal, members, files: this.volume(id).open(), ...this.#common() };
+    const parts = { ...this.memberParts(id), files: this.volume(id).open(), onError: this.onError };
     const opening = Embedded.openStreamsReplica({ ...parts, ...this.#options, ...more });
     const streams = await this.run(opening).catch((error: unknown) =>
-      transport.close().then(() => Promise.reject(error)),
+      parts.transport.close().then(() => Promise.reject(error)),
     );
-    (streams.member.node as unknown as EventEmitter).on('failed', (error) => this.errors.push(error));
+    (streams.member.node as unknown as EventEmitter).on('failed', this.onError);
     this.running.set(id, streams);
     return streams;
-  }
-
-  #common() {
-    return { clock: this.clock, onError: (error: unknown) => void this.errors.push(error) };
   }
 
   /** Kills a member. With `random`, its disk also loses power; otherwise all writes survive. */
@@ -145,8 +130,7 @@ export class World {
   }
 
   client(more: Partial<Embedded.StreamsClientOptions> = {}): Embedded.ClientStreams {
-    const transport = this.network.transport(`client${this.#clients.length}`);
-    this.#clients.push(Embedded.openStreamsClient({ transport, members: this.ids, ...this.#common(), ...more }));
+    this.#clients.push(Embedded.openStreamsClient({ ...this.clientParts(), onError: this.onError, ...more }));
     return this.#clients.at(-1)!;
   }
 

@@ -7,11 +7,11 @@ import type { Stream } from '../../../../src/entries/stream.ts';
 import { connectNatsStreams } from '../../../../src/entries/stream/nats.ts';
 import { streamEngineCases } from '../../../../src/entries/testing.ts';
 import { numberedIds } from '../../../../src/tools/testing/conformance/stream/fixture.ts';
+import { overlay } from '../../../support/engine-world.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
 import { startNatsCluster } from '../../../support/servers/nats.ts';
 import { until } from '../../../support/until.ts';
 import { runCases } from '../../../tools/testing/conformance/run-cases.ts';
-import { overlay } from '../world.ts';
 import { connectRawClient, nameOf, open, urlOf } from './setup.ts';
 
 describe.runIf(isInstalled('nats'))('streams on a NATS cluster', () => {

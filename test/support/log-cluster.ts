@@ -1,11 +1,11 @@
 import { onTestFinished } from 'vitest';
-import { messagePackCodec } from '../../../src/entries/codec.ts';
-import type { JournalRecord, NodeId, Transport } from '../../../src/entries/core.ts';
-import type { CommittedCommand, LogNodeOptions, ReplicatedLog, StateMachine } from '../../../src/entries/host.ts';
-import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
-import { VirtualClock } from '../../../src/entries/testing.ts';
-import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { CountingClock } from '../driver/counting-clock.ts';
+import { messagePackCodec } from '../../src/entries/codec.ts';
+import type { JournalRecord, NodeId, Transport } from '../../src/entries/core.ts';
+import type { CommittedCommand, LogNodeOptions, ReplicatedLog, StateMachine } from '../../src/entries/host.ts';
+import { MemoryJournal, MemoryStore } from '../../src/entries/storage/memory.ts';
+import { VirtualClock } from '../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
+import { CountingClock } from '../host/driver/counting-clock.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -79,23 +79,36 @@ export type MemberOptions<All extends Options> = Partial<Omit<All, 'transport' |
 /** Opens a node of a protocol. */
 export type Open<Node, All extends Options> = (options: All) => Promise<Node>;
 
-/** An in-process cluster on a virtual clock. Each member's storage survives restarts. */
-export class LogCluster<Node extends AnyNode, All extends Options> {
+interface RunningNode {
+  readonly node: { close(): Promise<void>; status(): unknown };
+  readonly transport: Transport;
+}
+
+/** Nodes of any protocol in one process, on a virtual clock. Each member's storage survives restarts. */
+export class NodeCluster<Running extends RunningNode> {
   readonly clock = new VirtualClock();
   readonly timers = new CountingClock(this.clock);
   readonly network = new MemoryNetwork({ latencyMs: 1, clock: this.clock, codec: messagePackCodec() });
-  readonly running = new Map<NodeId, Member<Node>>();
+  readonly running = new Map<NodeId, Running>();
   /** Message size limits by member, applied at its next start. Members without an entry have no limit. */
   readonly maxMessageBytes = new Map<NodeId, number>();
+  /** The initial members. */
+  readonly ids: readonly NodeId[];
   readonly #stores = new Map<NodeId, MemoryStore>();
-  readonly #open: Open<Node, All>;
-  readonly #ids: readonly NodeId[];
-  readonly #options: MemberOptions<All>;
+  readonly #limitMs: number;
 
-  constructor(open: Open<Node, All>, ids: readonly NodeId[], options: MemberOptions<All>) {
-    this.#open = open;
-    this.#ids = ids;
-    this.#options = options;
+  /** @param limitMs - how long `until` and `settled` wait before they throw */
+  constructor(ids: readonly NodeId[], limitMs = 10_000) {
+    this.ids = ids;
+    this.#limitMs = limitMs;
+  }
+
+  /** Opens a member's transport, and returns it with the other options that the cluster determines. */
+  protected connect(id: NodeId) {
+    const maxMessageBytes = this.maxMessageBytes.get(id);
+    const transport = this.network.transport(id, maxMessageBytes === undefined ? {} : { maxMessageBytes });
+    const members = Object.fromEntries(this.ids.map((member) => [member, null]));
+    return { transport, members, clock: this.timers, seed: 1 };
   }
 
   /** Returns a member's storage. */
@@ -110,33 +123,6 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     this.#stores.delete(id);
   }
 
-  /** Starts or restarts a member. */
-  async start(id: NodeId, options: Partial<MemberOptions<All>> = {}): Promise<Member<Node>> {
-    const maxMessageBytes = this.maxMessageBytes.get(id);
-    const transport = this.network.transport(id, maxMessageBytes === undefined ? {} : { maxMessageBytes });
-    const journal = new WatchedJournal({ store: this.store(id) });
-    const notebook = new Notebook();
-    const members = Object.fromEntries(this.#ids.map((member) => [member, null]));
-    const node = await this.#open({
-      journal,
-      stateMachine: notebook,
-      members,
-      electionTimeoutMs: 100,
-      heartbeatIntervalMs: 10,
-      seed: 1,
-      ...this.#options,
-      ...options,
-      transport,
-      clock: this.timers,
-    } as unknown as All);
-    // A test that collects the errors expects a failure there, and not as an uncaught exception.
-    const onError = options.onError ?? this.#options.onError;
-    if (onError) (node as { on?(event: 'failed', listener: unknown): unknown }).on?.('failed', onError);
-    const member = { node, notebook, journal, transport };
-    this.running.set(id, member);
-    return member;
-  }
-
   /** Stops a member, keeping only its storage. */
   async stop(id: NodeId): Promise<void> {
     const { node, transport } = this.running.get(id)!;
@@ -145,7 +131,20 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     await transport.close();
   }
 
-  get(id: NodeId): Member<Node> {
+  async stopAll(): Promise<void> {
+    for (const id of [...this.running.keys()]) await this.stop(id);
+  }
+
+  /** Stops all members when the test ends, and fails the test if a timer leaks. */
+  stopAfterTest(): this {
+    onTestFinished(async () => {
+      await this.stopAll();
+      if (this.timers.armed > 0) throw new Error(`${this.timers.armed} timers are left armed`);
+    });
+    return this;
+  }
+
+  get(id: NodeId): Running {
     return this.running.get(id)!;
   }
 
@@ -154,30 +153,18 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
     return this.clock.run(ms);
   }
 
-  /** Advances the clock until the condition holds. Throws after ten seconds. */
+  /** Advances the clock until the condition holds. */
   async until(description: string, condition: () => boolean): Promise<void> {
     for (let waited = 0; !condition(); waited++) {
-      if (waited > 10_000) throw new Error(`${description}: not within 10 s; ${JSON.stringify(this.status())}`);
+      if (waited > this.#limitMs)
+        throw new Error(`${description}: not within ${this.#limitMs} ms; ${JSON.stringify(this.status())}`);
       await this.run(1);
     }
   }
 
-  /** Waits until all running members, except those in `without`, agree on a leader, and returns it. */
-  async leader(without: readonly NodeId[] = []): Promise<Member<Node> & { readonly id: NodeId }> {
-    const nodes = (): Node[] => [...this.running].filter(([id]) => !without.includes(id)).map(([, { node }]) => node);
-    await this.until('one leader', () => {
-      const [first, ...others] = nodes();
-      const id = first?.status().leader ?? null;
-      if (id === null || !this.running.has(id) || without.includes(id)) return false;
-      return others.every((node) => node.status().leader === id);
-    });
-    const id = nodes()[0]!.status().leader!;
-    return { id, ...this.get(id) };
-  }
-
   /** Returns the ids of the other initial members. */
   others(id: NodeId): NodeId[] {
-    return this.#ids.filter((other) => other !== id);
+    return this.ids.filter((other) => other !== id);
   }
 
   /** Partitions a member from all others. `rejoin` heals the partition. */
@@ -213,6 +200,55 @@ export class LogCluster<Node extends AnyNode, All extends Options> {
   }
 }
 
+/** The nodes of a replicated log, each with a `Notebook`. */
+export class LogCluster<Node extends AnyNode, All extends Options> extends NodeCluster<Member<Node>> {
+  readonly #open: Open<Node, All>;
+  readonly #options: MemberOptions<All>;
+
+  constructor(open: Open<Node, All>, ids: readonly NodeId[], options: MemberOptions<All>) {
+    super(ids);
+    this.#open = open;
+    this.#options = options;
+  }
+
+  /** Starts or restarts a member. */
+  async start(id: NodeId, options: Partial<MemberOptions<All>> = {}): Promise<Member<Node>> {
+    const { transport, clock, ...defaults } = this.connect(id);
+    const journal = new WatchedJournal({ store: this.store(id) });
+    const notebook = new Notebook();
+    const node = await this.#open({
+      journal,
+      stateMachine: notebook,
+      ...defaults,
+      electionTimeoutMs: 100,
+      heartbeatIntervalMs: 10,
+      ...this.#options,
+      ...options,
+      transport,
+      clock,
+    } as unknown as All);
+    // A test that collects the errors expects a failure there, and not as an uncaught exception.
+    const onError = options.onError ?? this.#options.onError;
+    if (onError) (node as { on?(event: 'failed', listener: unknown): unknown }).on?.('failed', onError);
+    const member = { node, notebook, journal, transport };
+    this.running.set(id, member);
+    return member;
+  }
+
+  /** Waits until all running members, except those in `without`, agree on a leader, and returns it. */
+  async leader(without: readonly NodeId[] = []): Promise<Member<Node> & { readonly id: NodeId }> {
+    const nodes = (): Node[] => [...this.running].filter(([id]) => !without.includes(id)).map(([, { node }]) => node);
+    await this.until('one leader', () => {
+      const [first, ...others] = nodes();
+      const id = first?.status().leader ?? null;
+      if (id === null || !this.running.has(id) || without.includes(id)) return false;
+      return others.every((node) => node.status().leader === id);
+    });
+    const id = nodes()[0]!.status().leader!;
+    return { id, ...this.get(id) };
+  }
+}
+
 /** Starts a cluster, of three members by default. Stops it when the test ends, and fails if any timer leaks. */
 export async function startLogCluster<Node extends AnyNode, All extends Options>(
   open: Open<Node, All>,
@@ -221,11 +257,12 @@ export async function startLogCluster<Node extends AnyNode, All extends Options>
   const { ids = ['a', 'b', 'c'], ...rest } = options;
   const cluster = new LogCluster(open, ids, rest as unknown as MemberOptions<All>);
   for (const id of ids) await cluster.start(id);
-  onTestFinished(async () => {
-    for (const id of [...cluster.running.keys()]) await cluster.stop(id);
-    if (cluster.timers.armed > 0) throw new Error(`${cluster.timers.armed} timers are left armed`);
-  });
-  return cluster;
+  return cluster.stopAfterTest();
+}
+
+/** Returns {@link startLogCluster} for one protocol. */
+export function clusterStarter<Node extends AnyNode, All extends Options>(open: Open<Node, All>) {
+  return (options: MemberOptions<All> & { readonly ids?: readonly NodeId[] } = {}) => startLogCluster(open, options);
 }
 
 /** Proposes lines one after the other. */
