@@ -19,7 +19,6 @@ export type ParsersByType<Value extends { readonly type: string }> = {
 
 export const count: Parse<number> = (value) => (isCount(value) ? value : undefined);
 export const text: Parse<string> = (value) => (typeof value === 'string' ? value : undefined);
-export const finite: Parse<number> = (value) => (Number.isFinite(value) ? (value as number) : undefined);
 export const bool: Parse<boolean> = (value) => (typeof value === 'boolean' ? value : undefined);
 export const bytes: Parse<Uint8Array> = (value) => (isBytes(value) ? value : undefined);
 export const nodeId: Parse<NodeId> = (value) => (isNodeId(value) ? value : undefined);

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from '../../core/clock.ts';
 import type { ListedMember } from '../../core/members.ts';
 import type { NodeId } from '../../core/node-id.ts';
 import { checkOptionKeys } from '../../core/options.ts';
-import { Reporter } from '../../core/report.ts';
+import type { Reporter } from '../../core/report.ts';
 import type { Follower } from '../../core/waiting/feed.ts';
 import { soon } from '../../core/waiting/index.ts';
 import type { Endpoint } from '../../host/members/endpoint.ts';

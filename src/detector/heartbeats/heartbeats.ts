@@ -185,7 +185,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    * Starts sending heartbeats to a peer, connected or not. One goes out at once, and whenever the peer connects. This
    * node's own id is ignored, so you can loop over all members.
    *
-   * @throws InvalidOptionError for an invalid id, {@link ClosedError} once closed
+   * @throws InvalidOptionError for an invalid id, ClosedError once closed
    */
   beatTo(peer: NodeId): void {
     checkNodeId('peer', peer);
@@ -201,7 +201,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
    * Starts watching a peer. The peer is suspected if its first heartbeat does not arrive in time. This node's own id is
    * ignored, so you can loop over all members.
    *
-   * @throws InvalidOptionError for an invalid id, {@link ClosedError} once closed
+   * @throws InvalidOptionError for an invalid id, ClosedError once closed
    */
   watch(peer: NodeId): void {
     checkNodeId('peer', peer);
@@ -218,7 +218,7 @@ export class Heartbeats extends Emitter<HeartbeatsEvents> {
   /**
    * Sets the extra data that later heartbeats carry. An omitted field keeps its value, and `null` clears it.
    *
-   * @throws InvalidOptionError naming what is wrong, {@link ClosedError} once closed
+   * @throws InvalidOptionError naming what is wrong, ClosedError once closed
    */
   report({ load, metadata }: HeartbeatReport): void {
     this.#command({

@@ -39,7 +39,7 @@ export function checkWrite(method: string, returned: Promise<void>): Promise<voi
 }
 
 /** Checks that an option has these methods. A JavaScript caller may omit the option, or forget an `await`. */
-export function checkMethods(option: string, value: unknown, methods: readonly string[], allowed: string): void {
+function checkMethods(option: string, value: unknown, methods: readonly string[], allowed: string): void {
   const object = Object(value) as Readonly<Record<string, unknown>>;
   if (methods.every((method) => typeof object[method] === 'function')) return;
   const remedy = isPromise(value) ? '; this is a promise: await it' : '';

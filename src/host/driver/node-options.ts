@@ -59,6 +59,6 @@ export function resolveReporting(options: ReportOptions & { readonly clock?: Clo
 }
 
 /** Returns the options `onError` and `log`, if set. @throws InvalidOptionError */
-export function checkReporting({ onError, log }: ReportOptions): ReportOptions {
+function checkReporting({ onError, log }: ReportOptions): ReportOptions {
   return { ...(resolveOnError({ onError }) && { onError }), ...(resolveLogOption({ log }) && { log }) };
 }

@@ -37,17 +37,7 @@ export type RegisterCommand =
   /** Delete a register. Its value becomes `null`, and it is forgotten once all nodes have accepted the deletion. */
   | { readonly type: 'delete'; readonly id: number; readonly key: string };
 
-/**
- * Why a command had no effect and will have none.
- * - `rejected`: the change function threw, or returned a value that is not plain data;
- * - `too-large`: the value would be larger than `maxValueBytes`, or too large to send to a member;
- * - `overloaded`: `maxPendingChanges` is reached;
- * - `full`: `maxRegisters` is reached;
- * - `timeout`: nothing was proposed in time, since too few nodes answered;
- * - `exhausted`: no higher ballot is left, which only a forged message can cause.
- *
- * @group Machine
- */
+/** Why a command had no effect and will have none. */
 export type RegisterFailure = 'rejected' | 'too-large' | 'overloaded' | 'full' | 'timeout' | 'exhausted';
 
 /** The outputs of a {@link RegisterMachine}. @group Machine */
@@ -56,13 +46,19 @@ export type RegisterOutput =
   | { readonly type: 'done'; readonly id: number; readonly value: unknown }
   /**
    * The command had no effect. `cause` is what the change function threw, or the member's size limit that the value
-   * exceeds.
+   * exceeds. The reasons:
+   * - `rejected`: the change function threw, or returned a value that is not plain data;
+   * - `too-large`: the value would be larger than `maxValueBytes`, or too large to send to a member;
+   * - `overloaded`: `maxPendingChanges` is reached;
+   * - `full`: `maxRegisters` is reached;
+   * - `timeout`: nothing was proposed in time, since too few nodes answered;
+   * - `exhausted`: no higher ballot is left, which only a forged message can cause.
    */
   | { readonly type: 'failed'; readonly id: number; readonly reason: RegisterFailure; readonly cause: string | null }
   /**
    * The command may have taken effect, or may still do so. `timeout`: it was proposed and not confirmed in time.
-   * `superseded`: it was retried after later changes replaced its result. The other reasons are rare: see
-   * {@link RegisterFailure}.
+   * `superseded`: it was retried after later changes replaced its result. The other reasons are rare, and mean
+   * the same as in `failed`.
    */
   | { readonly type: 'unknown'; readonly id: number; readonly reason: 'timeout' | 'exhausted' | 'full' | 'superseded' }
   /** This node takes part from now on: it has recovered the data of the other nodes. */

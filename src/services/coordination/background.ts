@@ -45,7 +45,7 @@ export function createStoreReporter<Details extends readonly unknown[] = []>(
   if (onError !== undefined || log !== undefined)
     return new Reporter<Details>({ onError: onError as never, log, clock: store.clock }).failures(event, fieldsOf);
   const { reports, reporter } = internalsOf(store);
-  return reports.getOrInsertComputed(event, () => reporter.failures(event, fieldsOf as never)) as Report<Details>;
+  return reports.getOrInsertComputed(event, () => reporter.failures(event, fieldsOf)) as Report<Details>;
 }
 
 /** Returns an error handler for best-effort requests. It skips outages, which sessions and watches already report. */

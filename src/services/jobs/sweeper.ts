@@ -1,6 +1,6 @@
 /** Deletes finished jobs that exceed a queue's retention limits (its `keep` option). */
 import { QuorateError } from '../../core/errors.ts';
-import { type Report, Reporter } from '../../core/report.ts';
+import type { Report, Reporter } from '../../core/report.ts';
 import { sleepInBackground, WakeablePause } from '../../core/waiting/index.ts';
 import type { DriverQuery } from '../../engines/sql/query.ts';
 import { MAX_BATCH } from './engine.ts';

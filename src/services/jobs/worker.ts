@@ -1,7 +1,7 @@
 import { ClosedError, isQuorateError, QuorateError } from '../../core/errors.ts';
 import { Histogram } from '../../core/histogram.ts';
 import { checkNumber, checkOptionKeys } from '../../core/options.ts';
-import { type Report, Reporter } from '../../core/report.ts';
+import type { Report, Reporter } from '../../core/report.ts';
 import {
   expectWork,
   holdProcess,

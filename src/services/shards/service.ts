@@ -6,7 +6,7 @@ import type { CheckedInputOf, Methods, OutputOf, ServiceDefinition } from '../..
 import { implement, type Handlers, type Implementation } from '../../traffic/rpc/routes.ts';
 import { checkLabel } from '../engine-client/strings.ts';
 import type { OwnedShard } from './ownership.ts';
-import { Shards } from './shards.ts';
+import type { Shards } from './shards.ts';
 
 /** The shard and context of a call to a sharded service. */
 export interface KeyedCall {

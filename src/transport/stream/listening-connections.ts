@@ -73,7 +73,7 @@ export class ListeningConnections extends PeerConnections {
       return;
     }
     this.#standbys.delete(peer);
-    if (!standby.connection.ended && !this.isClosed) this.#adopt(peer, standby.connection, standby.hello);
+    if (!standby.connection.ended && !this.lifetime.isClosed) this.#adopt(peer, standby.connection, standby.hello);
   }
 
   override ended(connection: Connection, refusal: ConnectionRefusedError | null): void {
@@ -82,7 +82,7 @@ export class ListeningConnections extends PeerConnections {
   }
 
   #accept(stream: ByteStream): void {
-    if (this.isClosed) return stream.destroy();
+    if (this.lifetime.isClosed) return stream.destroy();
     if (this.#unidentified.size >= Math.max(this.options.maxConnections, MIN_HANDSHAKES)) this.#evictUnidentified();
     const connection = this.add(stream, null);
     this.#unidentified.add(connection);

@@ -8,6 +8,7 @@ import type { NodeId } from '../../core/node-id.ts';
 import { reasonOf } from '../../core/reason.ts';
 import { systemClock } from '../../core/system.ts';
 import type { PeerProblem } from '../../core/transport.ts';
+import { Lifetime } from '../../core/waiting/index.ts';
 import { Counters } from '../counters.ts';
 import type { ByteStream, StreamConnector } from './byte-stream.ts';
 import type { InboundChannel } from './channel-numbers.ts';
@@ -57,7 +58,7 @@ export class PeerConnections implements ConnectionOwner {
    * that the network has recovered.
    */
   readonly #silentPeers = new Set<Peer>();
-  protected isClosed = false;
+  protected readonly lifetime = new Lifetime('the transport');
   #stopPinging: Cancel | undefined;
 
   constructor(options: CheckedStreamOptions, connector: StreamConnector, listener: PeerConnectionsListener) {
@@ -92,13 +93,14 @@ export class PeerConnections implements ConnectionOwner {
   }
 
   /** Ends all dialing and all connections, after trying to send what is queued. */
-  async close(): Promise<void> {
-    this.isClosed = true;
-    this.#stopPinging?.();
-    for (const peer of this.peers.values()) peer.dialer.stop();
-    const { closeGraceMs } = this.options;
-    await Promise.all(Array.from(this.#connections, (connection) => connection.close(closeGraceMs)));
-    this.ticker.stop();
+  close(): Promise<void> {
+    return this.lifetime.close(async () => {
+      this.#stopPinging?.();
+      for (const peer of this.peers.values()) peer.dialer.stop();
+      const { closeGraceMs } = this.options;
+      await Promise.all(Array.from(this.#connections, (connection) => connection.close(closeGraceMs)));
+      this.ticker.stop();
+    });
   }
 
   // The ConnectionOwner methods, which connections call.
@@ -224,7 +226,7 @@ export class PeerConnections implements ConnectionOwner {
 
   /** Dials a disconnected peer that has an address, and removes a peer that has neither an address nor a connection. */
   #reconcile(peer: Peer): void {
-    if (peer.isResponsive || this.isClosed) return;
+    if (peer.isResponsive || this.lifetime.isClosed) return;
     if (peer.address === null) {
       if (peer.connection === null && this.peers.get(peer.id) === peer) this.peers.delete(peer.id);
       return;
@@ -258,7 +260,7 @@ export class PeerConnections implements ConnectionOwner {
   /** Draws conclusions from an attempt that has closed or stalled. */
   #onAttemptFailed(peer: Peer, attempt: Connection): void {
     const { error: cause } = attempt;
-    if (peer.isResponsive || peer.address === null || this.isClosed) return;
+    if (peer.isResponsive || peer.address === null || this.lifetime.isClosed) return;
     if (attempt.hello === null && attempt.handshake.peerRefusalReason === null) this.#confirmLoss(peer, cause);
     if (cause !== null) {
       const message = `cannot connect to ${attempt.remote} (${reasonOf(cause)}); retrying`;

@@ -1,4 +1,4 @@
-import { InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
+import { type InvalidOptionError, isQuorateError, QuorateError } from '../../../core/errors.ts';
 import { Lifetime } from '../../../core/waiting/index.ts';
 import type { Endpoint } from '../../../host/members/endpoint.ts';
 import type { EndpointSource } from '../../../host/members/member-source.ts';

@@ -2,7 +2,7 @@ import { evictOldest } from '../../../core/collections/evict.ts';
 import { isTemporary } from '../../../core/error-meaning.ts';
 import { isQuorateError, QuorateError } from '../../../core/errors.ts';
 import { reasonOf } from '../../../core/reason.ts';
-import { type Report, Reporter } from '../../../core/report.ts';
+import type { Report, Reporter } from '../../../core/report.ts';
 import { backOffMs, expectWork, sleepInBackground, WakeablePause } from '../../../core/waiting/index.ts';
 import { BACK_OFF } from '../../engine-client/link.ts';
 import { MAX_BATCH, type StoredSchedule } from '../engine.ts';

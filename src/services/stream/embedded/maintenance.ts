@@ -1,6 +1,6 @@
 import type { Clock } from '../../../core/clock.ts';
 import { isQuorateError } from '../../../core/errors.ts';
-import { Reporter, type Warner } from '../../../core/report.ts';
+import type { Reporter, Warner } from '../../../core/report.ts';
 import { sleepInBackground } from '../../../core/waiting/index.ts';
 import { isWorthRepeating } from '../../../host/sessions/retrying-call.ts';
 import type { StreamsRequest } from './protocol.ts';

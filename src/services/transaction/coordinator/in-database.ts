@@ -15,7 +15,7 @@ import {
   type BranchContext,
   type RecallingBranch,
 } from '../branch.ts';
-import { BranchFence, type FenceAnswer, type FencedOperation } from '../fence.ts';
+import type { BranchFence, FenceAnswer, FencedOperation } from '../fence.ts';
 import { encodeResult } from './results.ts';
 
 /** What a branch does in a database. Each function runs in its own transaction. */

@@ -7,14 +7,14 @@ import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
 import { type Report, type ReportOptions, Reporter, type Warner } from '../../../core/report.ts';
 import { observeLease, observeRetry } from '../../../core/waiting/index.ts';
 import type { Query } from '../../../engines/sql/query.ts';
-import { BranchFence } from '../fence.ts';
+import type { BranchFence } from '../fence.ts';
 import { tryEnterFence } from '../finish.ts';
 import { CommitOrder, earlierThan, operationOf, type CommittedHalfMessage } from './commit-order.ts';
 import { FAILURE_KEYS, createFailureHandler, type FailureOptions } from './failures.ts';
 import { HalfTable } from './half-table.ts';
 import { encodeMessageBody, type MessageCount, type StoredMessage } from './message-table.ts';
 import { randomId, type FailingMessage } from './message.ts';
-import { Outbox, type OutboxMessage } from './outbox.ts';
+import type { Outbox, OutboxMessage } from './outbox.ts';
 import { Relay, RELAY_KEYS, type RelayOptions } from './relay.ts';
 
 /**

@@ -34,7 +34,11 @@ export function explore<State, Action>(
   return search(space, propertiesOf(model), options, budget);
 }
 
-function checkModel<State, Action>(model: Model<State, Action>): void {
+function checkModel(model: {
+  readonly initial: readonly unknown[];
+  readonly next: unknown;
+  readonly symmetry?: { readonly size: number; readonly permute: unknown } | undefined;
+}): void {
   const { initial, next, symmetry } = model;
   if (initial.length === 0) throw new InvalidOptionError('initial', [], 'at least one state');
   checkSynchronous('next', next);
