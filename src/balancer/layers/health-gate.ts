@@ -72,7 +72,7 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
       source?.subscribe((node, healthy) => this.setHealthy(node, healthy)),
       source?.onRecovery?.((name) => this.#serversNamed(name).forEach((node) => this.#endEjection(node))),
       source?.onStartEnded?.((name) => this.#serversNamed(name).forEach((node) => this.tell(node))),
-      endsEjections ? source?.onPassedCheck?.((node) => this.outlierEjection?.recordPassedCheck(node)) : undefined,
+      endsEjections ? source?.onPassedCheck?.((name) => this.#recordPassedCheck(name)) : undefined,
     ];
   }
 
@@ -127,14 +127,21 @@ export class HealthGate<Context = void> extends Layer<Context> implements Dispos
     this.tell(node);
   }
 
+  #recordPassedCheck(name: string): void {
+    const ejection = this.outlierEjection;
+    if (ejection === undefined) return;
+    // This runs after every check, so only the few ejected servers are searched for the name.
+    for (const node of this.#serversNamed(name, ejection.ejectedNodes())) ejection.recordPassedCheck(node);
+  }
+
   #namesOf(node: string): readonly string[] {
     return [node, ...(this.aliasesOf?.(node) ?? [])];
   }
 
-  #serversNamed(name: string): readonly string[] {
+  #serversNamed(name: string, among?: Iterable<string>): readonly string[] {
     if (this.has(name)) return [name];
     const { aliasesOf } = this;
-    return aliasesOf === undefined ? [] : this.nodes.filter((node) => aliasesOf(node).includes(name));
+    return aliasesOf === undefined ? [] : [...(among ?? this.nodes)].filter((node) => aliasesOf(node).includes(name));
   }
 
   /** Whether a server is healthy. Unknown servers count as healthy. */

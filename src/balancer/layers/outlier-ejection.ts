@@ -171,6 +171,11 @@ export class OutlierEjection<Context = void> extends Layer<Context> {
     return this.outlierDetector.endEjection(node);
   }
 
+  /** @internal */
+  ejectedNodes(): Iterable<string> {
+    return this.#ejected.keys();
+  }
+
   /** Records that a server has passed a health check. @internal */
   recordPassedCheck(node: string): void {
     const probation = this.#ejected.get(node);

@@ -7,7 +7,7 @@ const CONCURRENCY = 4;
 /** How many names an error lists. */
 const MAX_LISTED_NAMES = 20;
 
-/** Calls `count` for each queue or group, a few at a time. */
+/** Calls `count` for each item, a few at a time. */
 export async function countInBatches<Item, Counts>(
   items: readonly Item[],
   signal: AbortSignal,

@@ -27,11 +27,11 @@ export const TTL_RANGE = { min: -Infinity, max: Infinity, integer: false };
  *
  * The contents are lost on restart. To share a cache between processes, use `FleetCache` from `quorate/cache/fleet`.
  *
- * A hit is O(1), and an eviction by the default policy amortized O(log n). All loads share one timer, and entries have none: an expired entry stays in memory until its key is
- * requested or its space is needed. The cache's time does not advance within synchronous code.
+ * A hit is O(1), and an eviction by the default policy amortized O(log n). All loads share one timer, and entries have
+ * none: an expired entry stays in memory until its key is requested or its space is needed. Calls in one event loop
+ * turn may share a reading of the clock, which does not advance within synchronous code.
  *
- * If `ttlMs` or `sizeOf` throws, `fetch` returns the value without caching it. Calls in one event loop turn may share a
- * reading of the clock.
+ * If `ttlMs` or `sizeOf` throws, `fetch` returns the value without caching it.
  *
  * - The signal in `load(key, { signal })` aborts when every caller has given up, or after 30 s (`loadTimeoutMs`). A
  *   load that never reads its signal is cached even if every caller has given up.
@@ -167,9 +167,9 @@ export class Cache<Key, Value> {
    */
   set(key: Key, value: Value | undefined, options?: SetOptions): void {
     const ttlMs = checkOptionKeys('set', options, 'ttlMs', this.#warner)?.ttlMs;
+    const checkedTtlMs = ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TTL_RANGE);
     this.#loads?.invalidate(key);
     const isHeld = this.#evicted !== null && this.#entries.get(key)?.value === value;
-    const checkedTtlMs = ttlMs === undefined ? undefined : checkNumber('ttlMs', ttlMs, TTL_RANGE);
     if (!this.#store(key, value, 0, checkedTtlMs) && !isHeld) this.#evicted?.add(value, key, 'discard');
     this.#evicted?.flush();
   }

@@ -37,6 +37,25 @@ describe.each(['inside', 'outside'])('with OutlierEjection %s HealthGate, passed
   });
 });
 
+it('passed health checks end the ejection of a server that is checked under another name', async () => {
+  const clock = new VirtualClock();
+  await using checks = new HealthChecks({ isHealthy: () => true, intervalMs: 100, clock });
+  const returned: string[] = [];
+  const ejection = new OutlierEjection(new RoundRobin(), {
+    consecutiveFailures: 1,
+    now: () => clock.now(),
+    onReturn: (node) => void returned.push(node),
+  });
+  const balancer = new HealthGate(ejection, { source: checks });
+  balancer.aliasesOf = (node) => [`${node}:80`];
+  replaceNodes(balancer, [...'ab']);
+  balancer.pick().done();
+  await clock.run(2000);
+  balancer.pickNode('a')!.done({ failed: true });
+  await clock.run(1000);
+  expect(returned).toEqual(['a']);
+});
+
 it('failed health checks do not end an ejection, even while the server still counts as healthy', async () => {
   const clock = new VirtualClock();
   const isHealthy = () => clock.now() <= 2000;

@@ -14,6 +14,16 @@ describe('types', () => {
   });
 });
 
+it('stores a running load after a `set` of its key was refused', async () => {
+  const { promise, resolve } = Promise.withResolvers<string>();
+  const cache = new Cache<string, string>({ load: () => promise });
+  const fetched = cache.fetch('a');
+  expect(() => cache.set('a', 'set', { ttlMs: NaN })).toThrow(expect.objectContaining({ code: 'invalid-option' }));
+  resolve('loaded');
+  await fetched;
+  expect(cache.get('a')).toBe('loaded');
+});
+
 describe('limits', () => {
   it('evicts entries beyond `maxEntries`', () => {
     const cache = new Cache<number, string>({ maxEntries: 2, policy: Lru });

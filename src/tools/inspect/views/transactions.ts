@@ -38,7 +38,7 @@ const FILTERS = ['stuck', 'active', 'open', 'committing', 'aborting', 'committed
 const MAX_ENTRIES = 500;
 const MAX_VALUE_LENGTH = 2000;
 
-/** The most ids that a search reads in one state, and the most transactions that are read from a store without `browse`. */
+/** The most ids that a search reads in one state. */
 const MAX_LISTED = 1000;
 
 /** A transaction in a list. */

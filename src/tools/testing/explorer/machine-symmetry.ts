@@ -5,8 +5,8 @@ import type { Envelope } from './machine-model.ts';
 
 /**
  * Renames nodes in plain data. It replaces every string that is a node id: in values, arrays, Sets, fields of objects,
- * and keys and values of Maps. Returns the same value if nothing changes. It does not change ids inside longer strings
- * or bytes, numbers that stand for nodes, or the order of arrays.
+ * and keys and values of Maps. It does not change ids inside longer strings or bytes, numbers that stand for nodes, or
+ * the order of arrays.
  */
 export type Rename = <T>(value: T) => T;
 
