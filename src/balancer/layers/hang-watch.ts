@@ -6,7 +6,10 @@ import type { Clock } from '../../core/clock.ts';
 import type { RequestResult } from '../balancer.ts';
 import { historyOf } from './request-history.ts';
 
-/** The result of a lost attempt whose server seems to hang. Only `OutlierEjection` counts it as a failure. */
+/**
+ * The result of a lost attempt whose server seems to hang. Only `OutlierEjection`, which compares it by identity, counts
+ * it as a failure.
+ */
 export const OUTRUN_WHILE_HUNG: RequestResult = { failed: false, aborted: true };
 
 /** How long the other attempts must have been open: this many milliseconds, and this many times as long as the loser. */

@@ -272,7 +272,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
     }
   }
 
-  /** Also call it when the leader changes. */
+  /** Forgets the order of proposals that may never be applied, as after a change of leader. */
   proposalsLost(): void {
     this.#order.forget();
   }

@@ -14,8 +14,8 @@ import { decodeValue, type MergeType, type Site } from './type.ts';
  * removes the tombstones of its subtotal when it starts a new sum; `replica/counter-marks.ts` removes the rest.
  *
  * A subtotal may absorb the subtotals of ended processes. It lists them in `absorbed`, so that a concurrent deletion
- * still applies. `replica/counter-takeover.ts` ensures that each is absorbed only once. Stored format: versions up to
- * 0.3.0 did not.
+ * still applies. `replica/counter-takeover.ts` ensures that each is absorbed only once. Stored format: data of
+ * versions up to 0.3.0 may have a subtotal that was absorbed twice.
  *
  * The list has only the last generation, so a subtotal also names the `origins` of its amounts. With them,
  * `replica/early-deletions.ts` applies the deletions of a replica that is further behind.

@@ -174,16 +174,19 @@ export class Repairs {
     await this.#disk.list(); // closes files that were deleted or replaced
     const files = this.#state().segments();
     const changed = new Map<string, Damage>();
-    for (const [name, damage] of [...this.#damage]) {
-      const file = files.get(name);
-      const before = totalBytes(damage.ranges);
-      damage.ranges = file === undefined ? [] : await this.#repair(file, damage, round);
-      if (totalBytes(damage.ranges) < before) changed.set(name, damage);
-      if (this.#damage.get(name) !== damage) continue; // more damage was added meanwhile
-      if (damage.ranges.length === 0) this.#damage.delete(name);
-      else if (damage.rounds++ >= GRACE_ROUNDS) this.#reportLoss(name, damage, round);
+    try {
+      for (const [name, damage] of [...this.#damage]) {
+        const file = files.get(name);
+        const before = totalBytes(damage.ranges);
+        damage.ranges = file === undefined ? [] : await this.#repair(file, damage, round);
+        if (totalBytes(damage.ranges) < before) changed.set(name, damage);
+        if (this.#damage.get(name) !== damage) continue; // more damage was added meanwhile
+        if (damage.ranges.length === 0) this.#damage.delete(name);
+        else if (damage.rounds++ >= GRACE_ROUNDS) this.#reportLoss(name, damage, round);
+      }
+    } finally {
+      await this.#reapplyRemovals(changed);
     }
-    await this.#reapplyRemovals(changed);
   }
 
   /**

@@ -176,6 +176,25 @@ describe('repairing a segment file', () => {
     expect(Buffer.from(await files.read(FILE, 0, Infinity)).includes('secret')).toBe(false);
   });
 
+  it('finishes that erasure even if the repair of another file fails', async () => {
+    const member = await memberWithRecords({ versioned: true, partitions: 2 });
+    const { damage, offer, good, engine, info, files, machine } = member;
+    const other = '1-1-0.records';
+    await member.append(1, 'other', '1');
+    await Array.fromAsync(machine.snapshot());
+    await damage(4, HEAD);
+    await engine.erase(info, 0, 'k');
+    const read = files.read.bind(files);
+    vi.spyOn(files, 'read').mockImplementation((name, ...range) =>
+      name === other ? Promise.reject(new Error('too many open files')) : read(name, ...range),
+    );
+    machine.repairs.add([{ name: other, from: 0, to: (await read(other, 0, Infinity)).length }]);
+    await machine.repairs.round().catch(() => undefined);
+    offer(good);
+    await expect(machine.repairs.round()).rejects.toThrow('too many open files');
+    expect(Buffer.from(await read(FILE, 0, Infinity)).includes('secret')).toBe(false);
+  });
+
   it('repairs records and the manifest in a periodic scan, without any read', async () => {
     const { damage, offer, good, files, clock } = await memberWithRecords();
     const manifests = manifestsIn([...(await files.list()).keys()]);
