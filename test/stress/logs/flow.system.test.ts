@@ -2,7 +2,7 @@ import { describe, expect } from 'vitest';
 import { budget } from '../../support/budget.ts';
 import type { Setup } from './cluster.ts';
 import { HALF_LOADS, LIGHT_LOAD, LOSSLESS, SHORT_LOG, utilization, WAN } from './scenarios.ts';
-import { SUBJECTS } from './subjects.ts';
+import { NODES, SUBJECTS } from './subjects.ts';
 
 const snapshotMb = budget(30, 200);
 const steady = HALF_LOADS['steady commands'];
@@ -14,7 +14,7 @@ const FAULTS = {
   'a slow state machine': { ...WAN, workMs: 100 },
 } satisfies Record<string, Setup>;
 
-describe.each(SUBJECTS)('%s', (_, { it, open, loadOn }) => {
+describe.each(budget(NODES, SUBJECTS))('%s', (_, { it, open, loadOn }) => {
   describe.each(Object.entries(LOSSLESS))('on %s', (_, network) => {
     it.each(Object.entries(HALF_LOADS))('commits all %s, and sends each byte about once', async (_, load) => {
       await using cluster = await open(network);

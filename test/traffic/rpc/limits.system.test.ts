@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { sleepInBackground } from '../../../src/core/waiting/index.ts';
 import { systemClock } from '../../../src/entries/core.ts';
 import { defineService, method, type, type RequestError } from '../../../src/entries/rpc.ts';
+import { budget } from '../../support/budget.ts';
 import { connect, KINDS, WAYS, type Addresses, type Caller, type Kind, type Way } from './ways.ts';
 
 const MIB = 1 << 20;
@@ -38,7 +39,10 @@ async function startServer() {
   return { addresses, ask, stop: () => void child.kill('SIGKILL') };
 }
 
-describe.each(WAYS)('over %s with %s', (...way: Way) => {
+/** The gate tries each protocol with one codec, and each codec on one protocol. */
+const SOME_WAYS = WAYS.filter(([protocol, codec]) => protocol === 'gRPC' || codec === 'MessagePack');
+
+describe.each(budget(SOME_WAYS, WAYS))('over %s with %s', (...way: Way) => {
   const maxBytes = MAX_BYTES[way[0]];
   /** How many empty objects fit into a message. Plain HTTP sends the items of streams as JSON. */
   const maxObjects = (kind: Kind): number => {
