@@ -43,6 +43,7 @@ export async function listenOnAll(server: RpcServer): Promise<Addresses & AsyncD
   const transport = await openTcpTransport({ id: 'server', cluster: 'test', listen, log() {} });
   server.listen(transport);
   const web = createServer(fetchListener(httpHandler(server))).listen({ ...listen, backlog: 4096 });
+  web.keepAliveTimeout = 0; // or a busy client may reuse an idle connection just as the server closes it
   await once(web, 'listening');
   const grpc = await openGrpcServer(server, { listen });
   return {
