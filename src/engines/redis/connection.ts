@@ -98,7 +98,7 @@ function serverNameOf(url: string): { readonly servername?: string } {
 /** A single connection, from connecting until closed. It never reconnects. */
 export class Connection {
   readonly #client: Promise<Redis>;
-  /** Its reason is an outage and not a `ClosedError`, because the engine goes on with another connection. */
+  /** Aborts with an outage error, not a `ClosedError`, because the engine continues on another connection. */
   readonly #disconnected = new AbortController();
   #calls = 0;
   #isDraining = false;

@@ -22,7 +22,7 @@ export class JoinProgress {
 }
 
 /**
- * Runs a wait that has no effect, so that the end of the member rejects it with the outcome `failed`.
+ * Runs a wait that has no side effect. If the member closes first, it rejects with the outcome `failed`.
  *
  * @param ended - aborts when the member closes
  */
