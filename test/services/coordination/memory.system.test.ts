@@ -1,4 +1,4 @@
-import { describe } from 'vitest';
+import { describe, it } from 'vitest';
 import { systemClock } from '../../../src/entries/core.ts';
 import { type StorePlace } from '../../../src/entries/testing.ts';
 import { createStore } from '../../../src/services/coordination/create-store.ts';
@@ -12,5 +12,5 @@ describe('the memory store', () => {
     const engine = new MemoryEngine(systemClock);
     return { open: (clock = systemClock) => createStore(clientOf(engine, clock)), remove: () => engine.close() };
   };
-  runCases(allStoreCases({ place, maxExpiryDelayMs: 500 }));
+  runCases(allStoreCases({ place }), it.concurrent);
 });

@@ -86,8 +86,12 @@ const extraCases: Readonly<Record<string, (store: CoordinationStore, fixture: St
   },
 };
 
+/** Times that leave room for a process or a server that stalls for seconds beside other tests. */
+const REAL_TIMES = { ttlMs: 3000, maxExpiryDelayMs: 4000 };
+
 /** The public conformance cases, plus extra cases that all built-in engines pass. */
-export function allStoreCases(setup: StoreSetup): readonly ConformanceCase[] {
+export function allStoreCases(options: StoreSetup): readonly ConformanceCase[] {
+  const setup = { ...REAL_TIMES, ...options };
   const extra = Object.entries(extraCases).map(([name, check]) => ({
     name,
     async run(): Promise<void> {

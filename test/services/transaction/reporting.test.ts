@@ -44,7 +44,7 @@ it.each([
   await clock.run(3000);
   await relay.close();
   expect(printed()).toEqual([
-    expect.stringMatching(/^the relay of quorate_\w+ cannot go on: .*createTable\(\)/) as string,
+    expect.stringMatching(/^the relay of quorate_\w+ cannot continue: .*createTable\(\)/) as string,
   ]);
 });
 

@@ -171,7 +171,7 @@ export class Relay implements AsyncDisposable {
     this.#pollMs = Math.min(checkNumber('pollMs', pollMs, { min: 1, max: 1e9 }), ttlMs / 3);
     this.#wakeUp = new WakeablePause(clock);
     const reporter = new Reporter({ ...options, clock });
-    this.#report = reporter.failures(`the relay of ${table.name} cannot go on`);
+    this.#report = reporter.failures(`the relay of ${table.name} cannot continue`);
     const createTimeoutError = (_: string, cause: unknown): Error => new TimeoutError('the call', timeoutMs, { cause });
     const name = `the relay of ${table.name}`;
     this.#databaseCalls = new StoreCalls(clock, name);

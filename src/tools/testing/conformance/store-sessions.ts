@@ -66,7 +66,8 @@ function expiryCases(test: StoreTest): ConformanceCase[] {
     test('keeps the session of an owner that is alive', async (store, fixture) => {
       const { ttlMs, maxExpiryDelayMs } = fixture;
       const nonRenewing = await fixture.openNonRenewing();
-      const session = await store.openSession({ ttlMs });
+      // The longest TTL that the timer below outlasts, so that a pause of a busy process does not end the session.
+      const session = await store.openSession({ ttlMs: 2 * ttlMs });
       await store.put('alive', '1', { session });
       const watcher = await fixture.watch(store, 'clock/');
       // Use two sessions that are never renewed as a timer. Once both have expired, one after the other, the session

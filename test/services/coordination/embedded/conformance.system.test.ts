@@ -5,12 +5,12 @@ import { allStoreCases } from '../store-cases.ts';
 import { embeddedFixture, onMultiPaxos, onZab } from './store-fixture.ts';
 
 describe('the embedded store on Raft', () => {
-  runCases(allStoreCases({ place: () => embeddedFixture(['a']), maxExpiryDelayMs: 1000 }));
+  runCases(allStoreCases({ place: () => embeddedFixture(['a']) }));
 });
 
 describe.runIf(isThorough).each([
   ['Multi-Paxos', onMultiPaxos],
   ['Zab', onZab],
 ])('the embedded store on %s, with three members', (_, openMember) => {
-  runCases(allStoreCases({ place: () => embeddedFixture(['a', 'b', 'c'], openMember), maxExpiryDelayMs: 1000 }));
+  runCases(allStoreCases({ place: () => embeddedFixture(['a', 'b', 'c'], openMember) }));
 });

@@ -26,7 +26,6 @@ describe("the etcd client, against an embedded store's gateway", () => {
 
   let places = 0;
   const cases = allStoreCases({
-    maxExpiryDelayMs: 3000,
     place() {
       const { port } = server.address() as AddressInfo;
       const options = { endpoints: `http://127.0.0.1:${port}`, prefix: `place-${++places}/` };

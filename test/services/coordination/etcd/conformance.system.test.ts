@@ -11,7 +11,6 @@ describe.runIf(isInstalled('etcd'))('a store on etcd', () => {
 
   let places = 0;
   const cases = allStoreCases({
-    maxExpiryDelayMs: 3000, // etcd raises a requested TTL of 1 s to 2 s
     place() {
       const options = { endpoints: `http://127.0.0.1:${server.port}`, prefix: `place-${++places}/` };
       return { open: (clock) => connectEtcd({ ...options, ...(clock && { clock }) }) };

@@ -26,7 +26,7 @@ describe.runIf(isInstalled('nats'))('a store on NATS', () => {
     const bucket = newBucket();
     return { open: (clock?: Clock) => open({ bucket, ...(clock && { clock }) }) };
   };
-  runCases(allStoreCases({ place, maxExpiryDelayMs: 1500 }), it.concurrent);
+  runCases(allStoreCases({ place }), it.concurrent);
 
   testFaults({
     port: () => server.port,

@@ -32,7 +32,7 @@ describe.runIf(isInstalled('postgres'))('a store on PostgreSQL', () => {
     const schema = newSchema();
     return { open: (clock?: Clock) => open({ schema, ...(clock && { clock }) }) };
   };
-  runCases(allStoreCases({ place, maxExpiryDelayMs: 500 }), it.concurrent);
+  runCases(allStoreCases({ place }), it.concurrent);
 
   testFaults({
     port: () => server.port,

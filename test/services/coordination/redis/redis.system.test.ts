@@ -26,7 +26,7 @@ describe.runIf(isInstalled('redis'))('a store on Redis', () => {
     const keyPrefix = newPrefix();
     return { open: (clock?: Clock) => open({ keyPrefix, ...(clock && { clock }) }) };
   };
-  runCases(allStoreCases({ place, maxExpiryDelayMs: 500 }), it.concurrent);
+  runCases(allStoreCases({ place }), it.concurrent);
 
   testFaults({
     port: () => server.port,

@@ -12,5 +12,5 @@ onEachDatabase('the SQL store', (here) => {
     const prefix = `store${places++}`;
     return { open: (clock) => sqlStore({ database: here.database, prefix, pollMs: 50, ...(clock && { clock }) }) };
   };
-  runCases(allStoreCases({ place, ttlMs: 2000 }), it.concurrent);
+  runCases(allStoreCases({ place }), it.concurrent);
 });

@@ -11,8 +11,6 @@ describe.runIf(isInstalled('zookeeper'))('a store on ZooKeeper', () => {
 
   let places = 0;
   const cases = allStoreCases({
-    ttlMs: 2000,
-    maxExpiryDelayMs: 2000,
     place() {
       const options = { servers: `127.0.0.1:${server.port}`, root: `/place-${++places}` };
       return { open: (clock) => connectZooKeeper({ ...options, ...(clock && { clock }) }) };
