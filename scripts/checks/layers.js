@@ -13,7 +13,14 @@ export const layers = [
   {
     name: 'host',
     purpose: 'runs a protocol on a transport, a journal and a clock',
-    lists: [['host/driver'], ['host/requests'], ['host/members'], ['host/log'], ['host/consensus', 'host/sessions']],
+    lists: [
+      ['host/driver'],
+      ['host/requests'],
+      ['host/members'],
+      ['host/log'],
+      ['host/consensus', 'host/sessions'],
+      ['host/cluster'],
+    ],
   },
   {
     name: 'primitives',

@@ -3,7 +3,7 @@
  * cannot know that, so each call with several attempts or steps corrects it here. This file does not import the error
  * table, which would add 6 kB to the bundle of each policy.
  */
-import { isErrorClass, isQuorateError, type Outcome, type QuorateError } from './errors.ts';
+import { isErrorClass, isQuorateError, QuorateError, type Outcome } from './errors.ts';
 import { failedBeforeSending } from './network-errors.ts';
 import { causesOf, isError } from './reason.ts';
 
@@ -39,6 +39,15 @@ export function withUnknownOutcome<Thrown>(
 /** The error of a call's last attempt or step, corrected if an earlier one may have had an effect. */
 export function afterEffects<Thrown>(mayHaveHadEffect: boolean, error: Thrown): Thrown {
   return mayHaveHadEffect ? correct(error, true) : error;
+}
+
+/**
+ * Adapts the error of a failed preparatory step for the calls that were waiting for it. They certainly did not run,
+ * so an `unknown` outcome becomes `failed`.
+ */
+export function notRunError(reason: unknown): unknown {
+  const isOutcomeUnknown = isQuorateError(reason) && reason.outcome === 'unknown';
+  return isOutcomeUnknown ? new QuorateError(reason.code, reason.message, { cause: reason }) : reason;
 }
 
 /** A getter or a method of a class. */

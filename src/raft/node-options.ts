@@ -1,4 +1,5 @@
 import { checkOptionKeys } from '../core/options.ts';
+import { JOIN_KEYS, type JoinOptions } from '../host/cluster/open.ts';
 import type { SetByNode } from '../host/log/log-machine-options.ts';
 import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../host/log/log-options.ts';
 import type { AnyStateMachine, StateMachine } from '../host/log/state-machine.ts';
@@ -12,7 +13,7 @@ import { resolveOptions, type RaftOptions, type ResolvedRaftOptions } from './op
 
 /** Options of a {@link RaftNode}. */
 export interface RaftNodeOptions<Result = unknown, Machine = StateMachine<Result>>
-  extends Omit<RaftOptions, SetByNode | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {}
+  extends Omit<RaftOptions, SetByNode | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine>, JoinOptions {}
 
 /** The options that replicas and members pass on to their node. */
 export const RAFT_TUNING_KEYS =
@@ -25,6 +26,6 @@ export const RAFT_TUNING_KEYS =
 export function resolveNodeOptions<Result>(
   options: RaftNodeOptions<Result, AnyStateMachine<Result>>,
 ): ResolvedNodeOptions<Result, ResolvedRaftOptions> {
-  checkOptionKeys('RaftNode.open', options, `${RAFT_TUNING_KEYS} ${LOG_NODE_KEYS} forwardProposals`);
+  checkOptionKeys('RaftNode.open', options, `${RAFT_TUNING_KEYS} ${LOG_NODE_KEYS} ${JOIN_KEYS} forwardProposals`);
   return resolveLeaderLogNodeOptions('Raft', options, resolveOptions);
 }

@@ -1,3 +1,4 @@
+import { openInCluster } from '../host/cluster/open.ts';
 import type { AnyStateMachine } from '../host/log/state-machine.ts';
 import { LeaderLogNode, type LeaderLogEvents } from './leader-log/node/node.ts';
 import type { ResolvedNodeOptions } from './leader-log/node/options.ts';
@@ -57,15 +58,19 @@ export class RaftNode<Result = unknown> extends LeaderLogNode<Result, Role, Raft
   /**
    * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a server listed
    * in `members` becomes an initial member, and takes part once enough other members have recorded its journal's
-   * identity. A server that returns without that journal stops with the event `failed` and the code `journal-lost`.
+   * identity. A server that returns without that journal stops with the event `failed` and the code `journal-lost`,
+   * unless `rejoin` is set.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws QuorateError with code `journal-inconsistent` when the journal lacks entries, `journal-mismatch` when
    * another member or protocol wrote it, `malformed` when it holds records that Raft did not write
    */
   static async open<Result>(options: RaftNodeOptions<Result, AnyStateMachine<Result>>): Promise<RaftNode<Result>> {
-    const resolved = resolveNodeOptions(options);
-    return new RaftNode(resolved, await recover(initialState(resolved.tuning), resolved));
+    return openInCluster(
+      resolveNodeOptions(options),
+      options,
+      async (resolved) => new RaftNode(resolved, await recover(initialState(resolved.tuning), resolved)),
+    );
   }
 
   private constructor(options: ResolvedNodeOptions<Result>, state: RaftState) {

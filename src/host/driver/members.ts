@@ -75,7 +75,7 @@ export function checkMembers(
     const allowed =
       `a record that includes this node, such as { ${self}: 'host:port' } beside the others, and is the same on all ` +
       (canJoin
-        ? 'initial members of a new cluster. To join a running cluster, omit members and call changeMembers on its leader'
+        ? 'initial members of a new cluster. To join a running cluster, also set join'
         : 'members from their first start');
     throw new InvalidOptionError('members', ids.join(), allowed);
   }

@@ -79,11 +79,9 @@ export class DivergenceDetector<Message> {
     this.#options = options;
   }
 
-  /**
-   * One problem for each member that has lost acknowledged entries. The problem stays listed after the member catches
-   * up, because the member may also have forgotten its votes.
-   */
+  /** On leaders: one problem for each member that has lost acknowledged entries, until it has them again. */
   get problems(): MemberProblem[] {
+    if (this.#options.divergenceChecks.leaderTerm() === 0) return [];
     return [...this.#problems.values()];
   }
 
@@ -125,6 +123,7 @@ export class DivergenceDetector<Message> {
     const { divergenceChecks: checks, state, isMember } = this.#options;
     const acked = this.#ackedPositions.get(from);
     const index = checks.confirms(message);
+    if (acked !== undefined && index >= acked.index) this.#problems.delete(from);
     if (acked?.leaderTerm !== term) {
       if (index > 0 && isMember(from)) this.#ackedPositions.set(from, { leaderTerm: term, index, round: state.round });
     } else if (index > acked.index) {
@@ -136,8 +135,9 @@ export class DivergenceDetector<Message> {
   }
 
   #report(member: NodeId, index: number): void {
-    const message = `${member} had confirmed the log up to entry ${index} and came back with less, probably from an old copy of its folder`;
-    const problem = { member, reason: 'journal-reverted', message, remedy: rejoinRemedy(member, 'old-copy') } as const;
+    const message = `${member} had confirmed the log up to entry ${index} and came back with less: it lost its journal, or runs on an old copy`;
+    const remedy = `it may have forgotten its votes too, so ${rejoinRemedy('old-copy')}`;
+    const problem = { member, reason: 'journal-reverted', message, remedy } as const;
     this.#problems.set(member, problem);
     this.#options.reverted(problem);
   }

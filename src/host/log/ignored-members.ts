@@ -28,8 +28,8 @@ export function watchIgnoredMembers(node: WatchedNode): () => void {
     if (members.length > 1 && !isRunning) return;
     const message =
       `the option members lists ${ignoredIds.join(', ')}, but the cluster and its data are only on ${members.join(', ')}: ` +
-      'the list counts only at the first start. Start each new member on an empty journal with join: true (a bare ' +
-      'node: without members), and add it with changeMembers or "quorate cluster add ID=HOST:PORT"';
+      'the list counts only at the first start. Start each new member on an empty journal with join: true, ' +
+      'and add it with changeMembers or "quorate cluster add ID=HOST:PORT"';
     ignoredIds = [];
     node.reporter.warn('invalid-option', message);
   };

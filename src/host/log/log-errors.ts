@@ -152,22 +152,17 @@ export function applyError(cause: unknown, commands: readonly CommittedCommand[]
   return new QuorateError('state-machine', `${detail}; ${remedy}`, { cause });
 }
 
-const MEMORY_JOURNAL_HINT = '(a MemoryJournal does not outlast its process or page: see docs/guide/storage.md)';
-
 /** Another member remembers a different journal for this member. Code `journal-lost`. */
 export function journalLostError(id: NodeId, by: NodeId, hasWrittenAlone = false): QuorateError {
-  const detail = `${id} has a new journal, but ${by} remembers a different journal for it`;
-  const reason = 'the old journal holds votes and acknowledgements that the member must not forget';
-  const remedy = `put that journal back ${MEMORY_JOURNAL_HINT}; if it is lost, ${rejoinRemedy(id, 'lost-disk')}`;
-  const loss = `${id} has run alone on the new journal, and the cluster lacks the writes that it acknowledged there: keep a copy of it`;
-  return new QuorateError('journal-lost', `${detail}: ${reason}; ${hasWrittenAlone ? `${loss}, and ` : ''}${remedy}`);
+  const problem = `${id} has a new journal, but ${by} remembers a different journal for it, so ${id} has forgotten its votes`;
+  const loss = hasWrittenAlone ? ' Keep a copy of the new journal: the cluster lacks the writes in it.' : '';
+  const remedy = `Put the old journal back. If it is lost, ${rejoinRemedy('lost-disk')}`;
+  return new QuorateError('journal-lost', `${problem}.${loss} ${remedy}`);
 }
 
-/** The recovery instructions for a member whose journal cannot be trusted. */
-export function rejoinRemedy(id: NodeId, page: 'lost-disk' | 'old-copy'): string {
-  const nodeSteps = 'remove it with changeMembers, open it with an empty journal and without members, and add it again';
-  const start = 'start it with "quorate cluster start --rejoin" or the option rejoin: true of openMember';
-  return `stop ${id}, ${nodeSteps}; for a store or a state, just move its folder away, and ${start} ${seeRecoveryGuide(page)}`;
+/** The recovery instructions for a member whose journal cannot be trusted. Nodes, members and the CLI share the option. */
+export function rejoinRemedy(page: 'lost-disk' | 'old-copy'): string {
+  return `restart it on an empty journal with the option rejoin ${seeRecoveryGuide(page)}`;
 }
 
 /** A reference to a disaster recovery guide, for error messages. */
@@ -181,8 +176,8 @@ export function seeRecoveryGuide(
 export function divergedError(id: NodeId, leader: NodeId, index: number): QuorateError {
   const detail = `${id} has committed entry ${index}, and the log of the leader ${leader} lacks it`;
   const reason =
-    'a member has run on an old copy of its folder or was promoted with force, and acknowledged commands may be lost';
-  const remedy = `keep a copy of the folder of ${id}, which may hold those commands; then ${rejoinRemedy(id, 'old-copy')}`;
+    'a member has run on an old copy of its journal or was promoted with force, and acknowledged commands may be lost';
+  const remedy = `keep a copy of the journal of ${id}, which may hold those commands; then ${rejoinRemedy('old-copy')}`;
   return new QuorateError('journal-diverged', `${detail}: ${reason}; ${remedy}`);
 }
 

@@ -11,11 +11,12 @@ import type { LogMachineCommand } from './log-machine.ts';
 import type { ResolvedLogNodeOptions } from './log-options.ts';
 import type { LogWrites } from './log-writes.ts';
 import type { ProtocolMembers } from './member-changes.ts';
+import type { ReplicatedLog } from './replicated-log.ts';
 import type { RoundExtractors } from './round-trips.ts';
 import type { SnapshotTakingOptions } from './snapshot-taking.ts';
 
-/** The node's `emit` method, for the events that the host emits. */
-interface HostEventEmitter {
+/** The node, with its `emit` method for the events that the host emits. */
+interface HostEventEmitter extends Pick<ReplicatedLog, 'read' | 'status'> {
   emit(event: 'tooLarge', entry: { readonly member: NodeId; readonly index: number }): boolean;
   emit(event: 'snapshot' | 'installed', index: number): boolean;
   emit(event: 'snapshotFailed' | 'failed', error: unknown): boolean;
@@ -39,6 +40,7 @@ export interface LogHostOptions<Message, Command, Output, Write, State, Entry, R
       'maxPendingReads' | 'maxProposedBytes' | 'bytesOf' | 'termOf' | 'overloaded'
     >,
     Pick<SnapshotTakingOptions, 'maxTrailingEntries' | 'isSending'> {
+  readonly forwardProposals?: boolean;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
   readonly stalledWriteMs: number;

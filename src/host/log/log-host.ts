@@ -11,6 +11,7 @@ import { idsOf } from '../driver/members.ts';
 import { isExpectedError, callListeners, throwFailure } from '../driver/node-events.ts';
 import type { EndpointSource } from '../members/member-source.ts';
 import { Sources } from '../members/sources.ts';
+import { checkCallOptions } from '../requests/call-options.ts';
 import { AppliedLog, type AnyEntry } from './applied-log.ts';
 import { ClusterGate } from './cluster-gate.ts';
 import { CommitNotices } from './commit-notices.ts';
@@ -25,6 +26,7 @@ import { storeLastCommit, storeWrites } from './log-writes.ts';
 import { MemberChanges } from './member-changes.ts';
 import { openMemberSource, type LogEndpointsOptions } from './member-sources.ts';
 import type { MembershipManager } from './membership-manager.ts';
+import { checkChange } from './membership.ts';
 import { MessageLimits } from './message-limits.ts';
 import { notifyNodeFailure } from './node-failure.ts';
 import { internalsOf } from './node-internals.ts';
@@ -170,6 +172,18 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     }
   }
 
+  /** Starts to answer other servers' membership requests, and to join. Call it once the node's `status` works. */
+  attachToCluster(): void {
+    const { clusterLink, events, machine } = this.#options;
+    clusterLink?.attach({
+      node: events,
+      isBootstrapping: () => !machine.state().admitted,
+      confirmLeadership: (signal) => this.requireOpen().reads.read({ signal }),
+      change: (request, options) => this.#changes.change(request, options),
+      ready: (options) => this.#waitUntilReady(options),
+    });
+  }
+
   #openSnapshots(): SnapshotTaking {
     const { machine, events, currentMembers, transport } = this.#options;
     return new SnapshotTaking({
@@ -306,6 +320,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     if (leader === this.#leader) return false;
     this.#leader = leader;
     if (leader !== null) this.#leaderChanges++;
+    this.#options.clusterLink?.leaderChanged(leader);
     return true;
   }
 
@@ -384,6 +399,10 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
    * @throws NotReadyError, ClosedError, and the reason of the signal
    */
   ready(options?: ReadyOptions): Promise<void> {
+    return this.#options.clusterLink?.ready(options) ?? this.#waitUntilReady(options);
+  }
+
+  #waitUntilReady(options?: ReadyOptions): Promise<void> {
     const { diagnostics, electionTimeoutMs } = this.#options;
     // A successful read is not enough, because a removed member can still read for a while.
     const isMember = (): boolean =>
@@ -407,8 +426,11 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
   }
 
   async changeMembers(request: MembershipRequest, options?: ChangeMembersOptions): Promise<void> {
+    const { clusterLink, forwardProposals, reporter, transport, clock } = this.#options;
     this.driver.requireOpen();
-    await this.#changes.change(request, options);
+    checkCallOptions('changeMembers', options, 'signal force', reporter);
+    if (forwardProposals !== true || clusterLink === undefined) return this.#changes.change(request, options);
+    await holdProcessUntil(clock, clusterLink.changeMembers(checkChange(request, transport), options));
   }
 
   /**
@@ -483,6 +505,7 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.snapshots.close(reason);
     this.addresses.close();
     this.#sources.close();
+    void this.#options.clusterLink?.close();
     this.#options.ended?.(reason);
     if (this.driver.failed !== null) notifyNodeFailure(this.#options.events);
   }

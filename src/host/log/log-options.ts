@@ -5,6 +5,7 @@ import { checkStateMachine } from '../driver/check-methods.ts';
 import { newIdentity } from '../driver/group.ts';
 import type { Member } from '../driver/members.ts';
 import { resolveNodeOptions, type NodeOptions, resolveReporting, type Reporting } from '../driver/node-options.ts';
+import type { ClusterLink } from './cluster-link.ts';
 import type { AnyStateMachine, StateMachine } from './state-machine.ts';
 
 /**
@@ -19,7 +20,7 @@ export interface LogNodeOptions<Result = unknown, Machine = StateMachine<Result>
   readonly stateMachine: Machine;
   /**
    * The initial members' ids and addresses (`null` if the transport knows them). Give each the same list. Used only
-   * while the journal is empty.
+   * while the journal is empty. With `join` or `rejoin`: this server, and the members that it asks to add it.
    * @defaultValue none: a node with an empty journal then waits until a leader adds it
    */
   readonly members?: FixedMembers;
@@ -70,6 +71,8 @@ export interface ResolvedLogNodeOptions<Result> extends Required<NodeOptions>, R
   readonly callTimeoutMs: number;
   readonly snapshotEveryEntries: number;
   readonly snapshotEveryBytes: number;
+  /** Absent if the protocol has neither joining nor forwarded membership changes. @internal */
+  readonly clusterLink?: ClusterLink;
 }
 
 /** The options needed to bootstrap a blank node as an initial member. */

@@ -5,11 +5,9 @@
 import type { Clock } from '../../core/clock.ts';
 import { InvalidOptionError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
-import type { Warner } from '../../core/report.ts';
 import type { Transport } from '../../core/transport.ts';
 import { checkSignal, linkAbort, onDeadline, holdProcessUntil } from '../../core/waiting/index.ts';
 import { idsOf } from '../driver/members.ts';
-import { checkCallOptions } from '../requests/call-options.ts';
 import { changeInProgressError, noLiveMajorityError, NotLeaderError, silentVoterError } from './log-errors.ts';
 import { checkChange, isReachable, targetOf, type Membership } from './membership.ts';
 import type { MemberProblem, ProtocolDiagnostics } from './problems.ts';
@@ -33,7 +31,6 @@ export interface ProtocolMembers {
 
 /** Options of {@link MemberChanges}. */
 export interface MemberChangesOptions extends ProtocolMembers {
-  readonly reporter: Warner;
   readonly clock: Clock;
   readonly transport: Transport;
   readonly callTimeoutMs: number;
@@ -64,7 +61,6 @@ export class MemberChanges {
    * `callTimeoutMs`.
    */
   async change(request: MembershipRequest, options: ChangeMembersOptions = {}): Promise<void> {
-    checkCallOptions('changeMembers', options, 'signal force', this.#options.reporter);
     const { force = false } = options;
     if (typeof force !== 'boolean') throw new InvalidOptionError('force', force, 'true or false');
     const { clock, transport, leader } = this.#options;

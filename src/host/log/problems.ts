@@ -18,7 +18,8 @@ import { rejoinRemedy, seeRecoveryGuide } from './log-errors.ts';
  * - `no-leader`: enough members are reachable, but none of them is the leader yet;
  * - `not-a-member`: this node was removed, or waits to be added;
  * - `journal-lost`: the other members remember a different journal for this node;
- * - `journal-reverted`: the member came back with fewer entries than it had confirmed to this node;
+ * - `journal-reverted`: the member came back with fewer entries than it had confirmed to this node, and has not caught
+ *   up yet;
  * - `journal-corrupt`: records of a stream are damaged or missing on this node, and no other member has sent them;
  * - `disk-stalled`: the disk of this node finishes no write;
  * - `clock-differs`: the member's wall clock differs from this node's by more than a second; only members of a
@@ -160,11 +161,11 @@ function packetProblems({ id, state, transport }: NodeDiagnostics): MemberProble
 
 function notAMemberProblem(id: NodeId, members: readonly Member[]): MemberProblem {
   const detail = members.length === 0 ? `${id} knows no members and waits to be added` : `${id} is not a member`;
-  const add = `add it with changeMembers on the leader, or with "quorate cluster add ${id}=HOST:PORT"`;
+  const add = `add it with changeMembers, or with "quorate cluster add ${id}=HOST:PORT"`;
   const remedy =
     members.length === 0
       ? `${add}; the members of a new cluster need the option members`
-      : `if it is new, ${add}; if it was removed and should return, ${rejoinRemedy(id, 'lost-disk')}`;
+      : `if it is new, ${add}; if it was removed and should return, ${rejoinRemedy('lost-disk')}`;
   return { member: id, reason: 'not-a-member', message: detail, remedy };
 }
 
@@ -283,7 +284,7 @@ function peerOf({ transport }: NodeDiagnostics, id: NodeId): PeerStatus | undefi
 /** The problem that describes why a node has failed. */
 export function failureProblem(member: NodeId, { message, cause }: Error): MemberProblem {
   if (isQuorateError(cause, 'journal-diverged')) {
-    return { member, reason: 'failed', message, remedy: rejoinRemedy(member, 'old-copy') };
+    return { member, reason: 'failed', message, remedy: rejoinRemedy('old-copy') };
   }
   if (isQuorateError(cause, 'journal-full')) {
     const remedy = `make room on the disk, then restart this server ${seeRecoveryGuide('full-disk')}`;
@@ -293,6 +294,6 @@ export function failureProblem(member: NodeId, { message, cause }: Error): Membe
     return { member, reason: 'failed', message, remedy: 'fix the cause, then restart this server' };
   }
   const detail = `the other members remember a different journal for ${member}`;
-  const remedy = `give it its own journal back, or ${rejoinRemedy(member, 'lost-disk')}; if two processes run as ${member}, stop one`;
+  const remedy = `give it its own journal back, or ${rejoinRemedy('lost-disk')}; if two processes run as ${member}, stop one`;
   return { member, reason: 'journal-lost', message: detail, remedy };
 }

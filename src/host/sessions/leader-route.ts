@@ -411,9 +411,8 @@ export class LeaderRoute<Result = unknown> implements Proposer<Result> {
     controllers?.query.abort(reason);
     const abort = (): void => controllers?.command.abort(reason);
     // Aborting a command makes its outcome unknown, so give a member that answered recently some time to reject it.
-    const graceMs = this.#search?.graceMs ?? 0;
-    if (graceMs > 0) clockOf(this.#options.requests).after(graceMs, abort);
-    else abort();
+    if (this.#search === null) abort();
+    else this.#search.afterGrace(abort);
   }
 
   /**

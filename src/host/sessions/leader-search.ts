@@ -141,12 +141,14 @@ export class LeaderSearch {
   }
 
   /**
-   * How long to wait before aborting the commands that were sent to the previous target. An aborted command has an
-   * unknown outcome. If that member is still responsive, it will soon reject the command, which gives a definite
-   * outcome.
+   * Delays the abort of the commands that were sent to the previous target. An aborted command has an unknown outcome.
+   * If that member is still responsive, it will soon reject the command, which gives a definite outcome.
    */
-  get graceMs(): number {
-    return this.#answeredAt + RESPONSIVE_MS - this.#clock.now();
+  afterGrace(abort: () => void): void {
+    const graceMs = this.#answeredAt + RESPONSIVE_MS - this.#clock.now();
+    if (graceMs <= 0) return abort();
+    const { signal } = this.#lifetime;
+    void sleepInBackground(this.#clock, graceMs, signal).then(() => signal.aborted || abort());
   }
 
   #scheduleCheck(): void {

@@ -2,6 +2,7 @@ import { InvalidOptionError } from '../../core/errors.ts';
 import { checkOptionKeys, defaultUpTo } from '../../core/options.ts';
 import { systemSeed } from '../../core/system.ts';
 import type { Channel } from '../../core/transport.ts';
+import { JOIN_KEYS, type JoinOptions } from '../../host/cluster/open.ts';
 import { resolveSizeOption, maxPayloadBytes } from '../../host/driver/group.ts';
 import type { SetByNode } from '../../host/log/log-machine-options.ts';
 import {
@@ -18,7 +19,7 @@ import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions 
 
 /** Options of a {@link MultiPaxosNode}. */
 export interface MultiPaxosNodeOptions<Result = unknown, Machine = StateMachine<Result>>
-  extends Omit<MultiPaxosOptions, SetByNode>, LogNodeOptions<Result, Machine> {
+  extends Omit<MultiPaxosOptions, SetByNode>, LogNodeOptions<Result, Machine>, JoinOptions {
   /**
    * How many entries before the snapshot are kept for members that lag slightly.
    * @defaultValue a tenth of `snapshotEveryEntries`
@@ -26,7 +27,7 @@ export interface MultiPaxosNodeOptions<Result = unknown, Machine = StateMachine<
   readonly trailingEntries?: number;
 }
 
-const OPTION_KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} quorums maxAcceptBytes maxOpenBytes` as const;
+const OPTION_KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${JOIN_KEYS} quorums maxAcceptBytes maxOpenBytes` as const;
 
 /** {@link MultiPaxosNodeOptions} after validation, with the defaults filled in. */
 export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Result> {

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../core/node-id.ts';
 import { trySend, type DropReason } from '../../core/transport.ts';
+import { openInCluster } from '../../host/cluster/open.ts';
 import { payloadBytes } from '../../host/consensus/entry-size.ts';
 import { Emitter, type NodeEmitter } from '../../host/driver/emitter.ts';
 import { requireJournalOwner } from '../../host/driver/group.ts';
@@ -85,7 +86,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   /**
    * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a node listed in
    * `members` becomes an initial member, and takes part once the other members have recorded its journal's identity. A
-   * node that returns without that journal stops with the event `failed` and the code `journal-lost`.
+   * node that returns without that journal stops with the event `failed` and the code `journal-lost`, unless
+   * `rejoin` is set.
    *
    * @throws InvalidOptionError naming the option, the value and what is allowed
    * @throws DisjointQuorumsError when `quorums` returns quorums that do not intersect
@@ -96,14 +98,15 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   static async open<Result>(
     options: MultiPaxosNodeOptions<Result, AnyStateMachine<Result>>,
   ): Promise<MultiPaxosNode<Result>> {
-    const resolved = resolveNodeOptions(options);
-    const { journal, group, paxos, stateMachine } = resolved;
-    const guard = new QuorumsGuard(resolved);
-    const state = await recover(journal, group, paxos, stateMachine, (record) => guard.replay(record));
-    requireJournalOwner(state.identity, paxos.id);
-    guard.start(state);
-    await bootstrap(journal, group, state, resolved);
-    return new MultiPaxosNode(resolved, state, guard);
+    return openInCluster(resolveNodeOptions(options), options, async (resolved) => {
+      const { journal, group, paxos, stateMachine } = resolved;
+      const guard = new QuorumsGuard(resolved);
+      const state = await recover(journal, group, paxos, stateMachine, (record) => guard.replay(record));
+      requireJournalOwner(state.identity, paxos.id);
+      guard.start(state);
+      await bootstrap(journal, group, state, resolved);
+      return new MultiPaxosNode(resolved, state, guard);
+    });
   }
 
   private constructor(options: ResolvedNodeOptions<Result>, state: MultiPaxosState, guard: QuorumsGuard) {
@@ -122,6 +125,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       this.#transfers.close();
       throw error;
     }
+    this.#host.attachToCluster();
   }
 
   /**

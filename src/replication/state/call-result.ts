@@ -3,7 +3,7 @@
  * plain data (a `Refusal`), so that it can be stored and sent, and is rebuilt for the caller.
  */
 import { tryOrUndefined } from '../../core/callback-results.ts';
-import { isQuorateError, QuorateError, type Outcome } from '../../core/errors.ts';
+import { QuorateError, type Outcome } from '../../core/errors.ts';
 import { markCommandRefusal } from '../../core/outcome.ts';
 import { RequestError } from '../../host/requests/request.ts';
 import type { SessionAnswer } from '../../host/sessions/answer.ts';
@@ -80,13 +80,4 @@ export function requireSync(name: string, returned: unknown): void {
 /** Whether the function threw. */
 export function isRefused(result: CallResult): result is { readonly error: Refusal } {
   return result !== undefined && 'error' in result;
-}
-
-/**
- * Adapts the error of a failed preparatory step for the commands that were waiting for it. They certainly did not run,
- * so an `unknown` outcome becomes `failed`.
- */
-export function notRunError(reason: unknown): unknown {
-  const isOutcomeUnknown = isQuorateError(reason) && reason.outcome === 'unknown';
-  return isOutcomeUnknown ? new QuorateError(reason.code, reason.message, { cause: reason }) : reason;
 }

@@ -7,7 +7,7 @@ import type { Cancel, Clock } from '../../core/clock.ts';
 import type { NodeId } from '../../core/node-id.ts';
 import { waitAtMost } from '../../core/waiting/index.ts';
 import type { MemberProblem } from '../../host/log/problems.ts';
-import { every } from './every.ts';
+import { every } from '../../host/requests/every.ts';
 import type { StateClock } from './state-clock.ts';
 
 /** Options of a {@link ClockCheck}. */

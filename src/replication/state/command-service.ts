@@ -5,7 +5,8 @@ import { trace, tracingChannel, type TracedProposal } from '../../host/requests/
 import { plainCommand } from '../../host/sessions/session-command.ts';
 import { splitBatch, encodeBatch, isBatch, noBatchesError, stampedBatch } from './batch.ts';
 import { Batcher } from './batcher.ts';
-import { notRunError, type CommandAnswer } from './call-result.ts';
+import { notRunError } from '../../core/outcome.ts';
+import type { CommandAnswer } from './call-result.ts';
 import { withTimestamp } from './calls/stamp.ts';
 import { encodeCall } from './command.ts';
 import type { CollectionMachine } from './machine.ts';

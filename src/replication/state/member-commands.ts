@@ -2,7 +2,8 @@
 import { isQuorateError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
 import type { CallOptions } from '../../host/requests/call-options.ts';
-import { notRunError, type CommandAnswer } from './call-result.ts';
+import { notRunError } from '../../core/outcome.ts';
+import type { CommandAnswer } from './call-result.ts';
 import { belongsToPart } from './combine.ts';
 import type { CommandService } from './command-service.ts';
 import type { CollectionMachine } from './machine.ts';

@@ -1,4 +1,5 @@
 import { checkOptionKeys } from '../../core/options.ts';
+import { JOIN_KEYS, openInCluster, type JoinOptions } from '../../host/cluster/open.ts';
 import type { SetByNode } from '../../host/log/log-machine-options.ts';
 import { LOG_NODE_KEYS, LOG_TUNING_KEYS } from '../../host/log/log-options.ts';
 import type { AnyStateMachine, StateMachine } from '../../host/log/state-machine.ts';
@@ -18,7 +19,7 @@ import { initialState, type ZabRole, type ZabState } from './state.ts';
 
 /** Options of a {@link ZabNode}. */
 export interface ZabNodeOptions<Result = unknown, Machine = StateMachine<Result>>
-  extends Omit<ZabOptions, SetByNode | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine> {}
+  extends Omit<ZabOptions, SetByNode | 'trailingEntries'>, LeaderLogNodeOptions<Result, Machine>, JoinOptions {}
 
 /** The events of a {@link ZabNode}, with the arguments of their listeners. */
 export type ZabNodeEvents = LeaderLogEvents<ZabRole>;
@@ -27,7 +28,7 @@ export type ZabNodeEvents = LeaderLogEvents<ZabRole>;
 export type ZabNodeStatus = LeaderLogStatus<ZabRole>;
 
 const OPTION_KEYS =
-  `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${FLOW_CONTROL_KEYS} checkQuorum finalizeWaitMs forwardProposals failback` as const;
+  `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${JOIN_KEYS} ${FLOW_CONTROL_KEYS} checkQuorum finalizeWaitMs forwardProposals failback` as const;
 
 /**
  * One server of a Zab ensemble: runs a {@link ZabMachine} on a transport, a journal and a clock, and drives a state
@@ -48,8 +49,11 @@ export class ZabNode<Result = unknown> extends LeaderLogNode<Result, ZabRole, Za
    */
   static async open<Result>(options: ZabNodeOptions<Result, AnyStateMachine<Result>>): Promise<ZabNode<Result>> {
     checkOptionKeys('ZabNode.open', options, OPTION_KEYS);
-    const resolved = resolveLeaderLogNodeOptions('Zab', options, resolveOptions);
-    return new ZabNode(resolved, await recover(initialState(resolved.tuning), resolved));
+    return openInCluster(
+      resolveLeaderLogNodeOptions('Zab', options, resolveOptions),
+      options,
+      async (resolved) => new ZabNode(resolved, await recover(initialState(resolved.tuning), resolved)),
+    );
   }
 
   private constructor(options: ResolvedNodeOptions<Result>, state: ZabState) {

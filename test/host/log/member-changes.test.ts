@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { processWarner } from '../../../src/core/report.ts';
 import { VirtualClock } from '../../../src/entries/testing.ts';
 import { MemberChanges, type MemberChangesOptions } from '../../../src/host/log/member-changes.ts';
 
@@ -16,7 +15,6 @@ function leader() {
   const submit = vi.fn<MemberChangesOptions['submit']>(async () => {});
   const probeLiveness = vi.fn(async () => ['a', 'b']);
   const changes = new MemberChanges({
-    reporter: processWarner,
     clock,
     submit,
     probeLiveness,

@@ -6,7 +6,7 @@ import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { clusterCalls } from '../../../src/replication/state/cluster/calls.ts';
 import { handleClusterRequest } from '../../../src/replication/state/cluster/service.ts';
 import { storeNewAddress } from '../../../src/replication/state/node/moved.ts';
-import { hasHistory, rejoinAsVoter } from '../../../src/replication/state/node/rejoin.ts';
+import { hasHistory, joinAsVoter } from '../../../src/host/cluster/joining.ts';
 import { StateService } from '../../../src/replication/state/service.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
@@ -86,7 +86,7 @@ it.each([
 ])('a %s that starts with `rejoin` (empty journal: %s) is re-added with the roles %j', async (role, isNew, roles) => {
   const { clock } = new VirtualTime();
   const cluster = clusterWithRole(role);
-  const attempts = rejoinAsVoter({ id: 'b', address: 'new', cluster, clock } as never, isNew, () => {});
+  const attempts = joinAsVoter({ id: 'b', address: 'new', cluster, clock } as never, isNew, () => {});
   await clock.run(10);
   await attempts.close();
   expect(cluster.changeMembers.mock.calls).toMatchObject(roles.map(addedAs));

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Reporter } from '../../../src/core/report.ts';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
-import { checkClusterName, removeOldIncarnation, readyAsVoter } from '../../../src/replication/state/node/rejoin.ts';
+import { readyAsVoter } from '../../../src/host/cluster/joining.ts';
+import { checkClusterName, removeOldIncarnation } from '../../../src/replication/state/node/rejoin.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 /** Sets up member b with a journal in which another group has entries at `indexes`, next to an unrelated user file. */

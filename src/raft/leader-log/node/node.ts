@@ -79,7 +79,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   implements ReplicatedLog<Result>
 {
   /** `this`, cast so that the events common to all protocols can be emitted despite the generic `Events` type. */
-  readonly #events = this as unknown as InstanceType<typeof Emitter<LeaderLogEvents>>;
+  readonly #events = this as unknown as InstanceType<typeof Emitter<LeaderLogEvents>> & ReplicatedLog;
   readonly #options: ResolvedNodeOptions<Result>;
   readonly #state: LeaderLogState;
   readonly #host: Host<Result>;
@@ -138,6 +138,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       this.#forwarding.close();
       throw error;
     }
+    this.#host.attachToCluster();
     startFailback(this, this.#host, options, state);
   }
 

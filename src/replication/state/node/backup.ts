@@ -9,7 +9,7 @@ import { METADATA_NAME } from '../../../storage/file/metadata.ts';
 import { nodeFileLayer } from '../../../storage/file/node-file-layer.ts';
 import { checkDirectory } from '../../../storage/file/options.ts';
 import { isAttached, isJournalFile } from '../../../storage/file/recovery.ts';
-import { askLeader, type OperatorRoute } from '../cluster/calls.ts';
+import { askLeader, type OperatorRoute } from '../../../host/cluster/ask-leader.ts';
 import type { BackupManifest, BackupStep } from './backup-server.ts';
 
 /** Options of {@link BackupCall.backUp}. */

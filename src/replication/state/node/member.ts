@@ -7,6 +7,7 @@ import { type Report } from '../../../core/report.ts';
 import { systemRandomId, systemClock } from '../../../core/system.ts';
 import { Lifetime } from '../../../core/waiting/index.ts';
 import { stopOnSignals } from '../../../core/waiting/shutdown.ts';
+import { hasHistory, joinAsVoter, readyAsVoter, type JoiningMember } from '../../../host/cluster/joining.ts';
 import { setRedirect } from '../../../host/driver/member-addresses.ts';
 import { ELECTION_TIMEOUT_MS } from '../../../host/log/log-options.ts';
 import { RAFT_TUNING_KEYS } from '../../../raft/node-options.ts';
@@ -39,15 +40,7 @@ import { addDiskGauge } from './disk-gauge.ts';
 import { wasStartedWithoutJoin } from './forgotten-join.ts';
 import { watchHeap } from './heap.ts';
 import { preferConfigured, refuseCopy, storeNewAddress } from './moved.ts';
-import {
-  checkClusterName,
-  discardJournal,
-  removeOldIncarnation,
-  hasHistory,
-  readyAsVoter,
-  rejoinAsVoter,
-  type RejoiningMember,
-} from './rejoin.ts';
+import { checkClusterName, discardJournal, removeOldIncarnation } from './rejoin.ts';
 import { checkStatefulSetConflicts, findPod, type InStatefulSet } from './stateful-set.ts';
 import { reloadingTls } from './tls-files.ts';
 import { volumeFile } from './volume-file.ts';
@@ -232,7 +225,7 @@ async function openMemberWith<State extends AnyState, Node extends ReplicaNode>(
     if (options.exitOnFailure === true)
       exitOnFailure(replica.node, reporter.failures(`${id} failed, so its process exits`));
     if (rejoining !== null) {
-      const voterRejoin = lifetime.own(rejoinAsVoter(rejoining, isNew, reporter.failures(`${id} cannot rejoin yet`)));
+      const voterRejoin = lifetime.own(joinAsVoter(rejoining, isNew, reporter.failures(`${id} cannot rejoin yet`)));
       replica.ready = readyAsVoter(replica, { reporter, clock, isNew, regained: voterRejoin.ended });
     }
     if (options.moved === true) {
@@ -288,7 +281,7 @@ async function resolvePodOptions<State extends AnyState>(
  *
  * @throws InvalidOptionError
  */
-async function connectForRejoin(options: MemberOptions): Promise<RejoiningMember> {
+async function connectForRejoin(options: MemberOptions): Promise<JoiningMember> {
   const { id, state } = options;
   const { [id]: address, ...members } = options.members;
   if (Object.keys(members).length === 0)

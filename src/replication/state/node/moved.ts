@@ -11,9 +11,9 @@ import type { AddressRedirect } from '../../../host/driver/member-addresses.ts';
 import { seeRecoveryGuide } from '../../../host/log/log-errors.ts';
 import { JournalError } from '../../../storage/file/errors.ts';
 import type { ClusterCalls } from '../cluster/calls.ts';
-import { every } from '../every.ts';
+import { every } from '../../../host/requests/every.ts';
 import type { ReplicaNode } from '../replica.ts';
-import { retryUntilDone } from './until-done.ts';
+import { retryUntilDone } from '../../../host/cluster/until-done.ts';
 
 /** How often to check whether the log has the given addresses, in milliseconds. */
 const CHECK_MS = 250;

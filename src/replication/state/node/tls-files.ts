@@ -11,7 +11,7 @@ import { type LogOptions, Reporter } from '../../../core/report.ts';
 import { systemClock } from '../../../core/system.ts';
 import type { TcpTransport } from '../../../transport/tcp.ts';
 import type { TlsOptions } from '../../../transport/tcp/tls-options.ts';
-import { every } from '../every.ts';
+import { every } from '../../../host/requests/every.ts';
 
 /** The paths of PEM files, by the TLS option that each holds. */
 export type TlsFiles = { readonly [Name in 'ca' | 'cert' | 'key']?: string | undefined };

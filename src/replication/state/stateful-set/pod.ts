@@ -13,7 +13,7 @@ import { inOrder } from '../../../host/driver/members.ts';
 import type { MembershipManager } from '../../../host/log/membership-manager.ts';
 import type { MemberProblem } from '../../../host/log/problems.ts';
 import { isSameDomain } from '../../../transport/stream/hello.ts';
-import { every } from '../every.ts';
+import { every } from '../../../host/requests/every.ts';
 import {
   isFromOtherCluster,
   planBootstrap,

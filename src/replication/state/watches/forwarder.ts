@@ -6,7 +6,7 @@ import type { Cancel, Clock } from '../../../core/clock.ts';
 import { withAnySignal } from '../../../core/waiting/index.ts';
 import type { RequestHooks } from '../../../host/requests/late-requests.ts';
 import type { RequestOptions } from '../../../host/requests/request.ts';
-import { every } from '../every.ts';
+import { every } from '../../../host/requests/every.ts';
 import { PROBE_MS, READ, WATCH_TIMEOUT_MS, type WatchRequest } from './protocol.ts';
 import { SentRounds } from './rounds.ts';
 

@@ -22,7 +22,7 @@ import { ResendError } from '../../../host/sessions/route-errors.ts';
 import { unwrapResult } from '../call-result.ts';
 import { encodeCall } from '../command.ts';
 import type { AnyState, LocalQueries, PlainArguments } from '../define.ts';
-import { every } from '../every.ts';
+import { every } from '../../../host/requests/every.ts';
 import {
   checkWatchedCall,
   PROBE_MS,

@@ -7,7 +7,8 @@ import {
   type ClientOptions,
   type StateClient,
 } from '../../../replication/state/client.ts';
-import { pickClusterCalls, type OperatorRoute } from '../../../replication/state/cluster/calls.ts';
+import type { OperatorRoute } from '../../../host/cluster/ask-leader.ts';
+import { pickClusterCalls } from '../../../replication/state/cluster/calls.ts';
 import type { AnyState } from '../../../replication/state/define.ts';
 import { toStoreClient, type StoreClient } from '../../coordination/embedded/client.ts';
 import { storeState } from '../../coordination/embedded/state.ts';

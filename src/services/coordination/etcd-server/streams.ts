@@ -1,6 +1,6 @@
 import type { Clock } from '../../../core/clock.ts';
 import { linkAbort, WakeablePause } from '../../../core/waiting/index.ts';
-import { every } from '../../../replication/state/every.ts';
+import { every } from '../../../host/requests/every.ts';
 import type { Fields } from '../etcd-gateway/fields.ts';
 import type { EtcdResponse } from '../etcd-gateway/responses.ts';
 import { toEtcdError, noLeaderError } from './errors.ts';

@@ -7,7 +7,7 @@ import { systemClock } from '../../../core/system.ts';
 import { seeRecoveryGuide } from '../../../host/log/log-errors.ts';
 import { describeCapacity, percentOf, type Capacity } from '../../../replication/state/capacity.ts';
 import type { ClusterStatus, MemberStatus } from '../../../replication/state/cluster/status.ts';
-import { every } from '../../../replication/state/every.ts';
+import { every } from '../../../host/requests/every.ts';
 import { GROUP as APP } from '../../../services/app/embedded/state.ts';
 import { storeStatus } from '../../../services/coordination/embedded/access.ts';
 import type { StoreStatus } from '../../../services/coordination/embedded/service.ts';

@@ -8,7 +8,7 @@ import { systemClock } from '../../../core/system.ts';
 import { unlessAborted } from '../../../core/waiting/index.ts';
 import { seeRecoveryGuide } from '../../../host/log/log-errors.ts';
 import type { MemberProblem } from '../../../host/log/problems.ts';
-import { every } from '../../../replication/state/every.ts';
+import { every } from '../../../host/requests/every.ts';
 import type { RunningApp } from '../../../services/app/app.ts';
 import { GROUP as APP } from '../../../services/app/embedded/state.ts';
 import { openApp } from '../../../services/app/node/open.ts';

@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from '../../core/clock.ts';
-import { outsideTrace } from '../../host/requests/traced.ts';
+import { outsideTrace } from './traced.ts';
 
 /**
  * Runs `work` after `firstMs`, then every `everyMs`, even if the previous run has not finished. `work` must not reject.

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { VirtualClock } from '../../../src/entries/testing.ts';
-import { retryUntilDone } from '../../../src/replication/state/node/until-done.ts';
+import { retryUntilDone } from '../../../src/host/cluster/until-done.ts';
 
 it('`retryUntilDone` reports each failure and retries, and `close()` aborts the in-flight attempt', async () => {
   const clock = new VirtualClock();

@@ -1,6 +1,6 @@
-import type { Clock } from '../../../core/clock.ts';
-import type { Report } from '../../../core/report.ts';
-import { retryForever, Lifetime } from '../../../core/waiting/index.ts';
+import type { Clock } from '../../core/clock.ts';
+import type { Report } from '../../core/report.ts';
+import { retryForever, Lifetime } from '../../core/waiting/index.ts';
 
 /** A handle to a retry loop in the background. */
 export interface RetryHandle {
