@@ -226,7 +226,10 @@ export class LogCluster<Node extends AnyNode, All extends Options> extends NodeC
       ...options,
       transport,
       clock,
-    } as unknown as All);
+    } as unknown as All).catch(async (error: unknown) => {
+      await transport.close();
+      throw error;
+    });
     // A test that collects the errors expects a failure there, and not as an uncaught exception.
     const onError = options.onError ?? this.#options.onError;
     if (onError) (node as { on?(event: 'failed', listener: unknown): unknown }).on?.('failed', onError);

@@ -1,17 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
-import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
-import { ZabNode } from '../../../src/entries/zab.ts';
-import { line, LogCluster, startLogCluster, type Open } from '../../support/log-cluster.ts';
-
-type Options = RaftNodeOptions<string>;
-type Cluster = LogCluster<RaftNode<string>, Options>;
-
-const PROTOCOLS = [
-  ['Raft', (options: Options) => RaftNode.open(options)],
-  ['Multi-Paxos', (options: never) => MultiPaxosNode.open(options)],
-  ['Zab', (options: never) => ZabNode.open(options)],
-] as unknown as [string, Open<RaftNode<string>, Options>][];
+import { line, LogCluster, startLogCluster } from '../../support/log-cluster.ts';
+import { PROTOCOLS, type Cluster, type Options } from './protocols.ts';
 
 /** Starts a server, and waits until it is ready. */
 async function startReady(cluster: Cluster, id: string, options: Partial<Options>) {
