@@ -38,7 +38,7 @@ it('a member that lost its journal fails with an actionable error, and the rest 
   await cluster.until('the failure', () => events.length > 0);
   expect(events).toMatchObject([['failed', { code: 'journal-lost' }]]);
   expect(String((events[0] as unknown[])[1])).toMatch(/has a new journal, but . remembers a different journal for it/);
-  expect(String((events[0] as unknown[])[1])).toMatch(/put that journal back.*MemoryJournal.*changeMembers.*--rejoin/);
+  expect(String((events[0] as unknown[])[1])).toMatch(/Put the old journal back.*empty journal with the option rejoin/);
   await write(cluster, leader, 'two');
 });
 

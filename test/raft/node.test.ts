@@ -156,7 +156,7 @@ describe('options', () => {
     [
       'members',
       { members: { b: null } },
-      `members is "b"; it must be a record that includes this node, such as { a: 'host:port' } beside the others, and is the same on all initial members of a new cluster. To join a running cluster, omit members`,
+      `members is "b"; it must be a record that includes this node, such as { a: 'host:port' } beside the others, and is the same on all initial members of a new cluster. To join a running cluster, also set join`,
     ],
     ['members', { members: { a: null, 'b c': null } }, 'members is "b c"'],
     ['members.a', { members: { a: 5 } }, 'members.a is 5'],

@@ -26,7 +26,7 @@ it('a server whose journal was deleted fails with `journal-lost`, and the others
   const back = start(gone);
   const { failed, message } = await back.line((line) => 'failed' in line);
   expect(failed).toBe('journal-lost');
-  expect(message).toMatch(/put that journal back/);
+  expect(message).toMatch(/Put the old journal back/);
   expect(back.lines.every(({ admitted = false }) => admitted === false)).toBe(true);
   expect(await servers.get(leader)!.ask('two')).toEqual({ stored: 2 });
 });

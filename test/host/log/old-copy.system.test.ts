@@ -25,14 +25,17 @@ describe.each(protocols)('%s', (_, open) => {
     return { cluster, leader, errors, one, other, copy: [...cluster.get(one).journal.appended] };
   }
 
-  it('reports a member with a stale journal once, and clears the problem after it rejoins', async () => {
+  it('reports a member with a stale journal once, and clears the problem once it has caught up', async () => {
     const { cluster, leader, errors, one, copy } = await start();
     await write(cluster, leader, ...numberedLines(10));
     await revert(cluster, one, copy);
     await cluster.start(one);
-    await cluster.run(100);
+    await cluster.until('the report', () => errors.length > 0);
     expect(errors).toMatchObject([{ code: 'journal-reverted' }]);
     expect(leader.node.status().problems).toMatchObject([{ member: one, reason: 'journal-reverted' }]);
+    await cluster.run(100);
+    expect(cluster.get(one).notebook.lines).toEqual(leader.notebook.lines);
+    expect(leader.node.status().problems).toEqual([]);
     await rejoin(cluster, leader.node, one);
     await cluster.run(100);
     expect(leader.node.status().problems).toEqual([]);

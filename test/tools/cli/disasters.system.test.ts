@@ -72,7 +72,7 @@ describe('disaster recovery guide', { timeout: 180_000 }, () => {
     expect((await operator.run('quorate cluster status')).text).toContain('of at most 1000000000');
   });
 
-  it.runIf(isThorough)('detects a member that runs on a stale copy of its disk, and resyncs its log', async () => {
+  it.runIf(isThorough)('replaces the log of a member that runs on a stale copy of its disk', async () => {
     const operator = await startGuideCluster(program('main'));
     const next = operator.read('disasters/old-copy');
     await operator.kill('c');
@@ -86,10 +86,6 @@ describe('disaster recovery guide', { timeout: 180_000 }, () => {
     await operator.type('rm -r /var/lib/quorate/c');
     await operator.type('mv /backups/snapshot /var/lib/quorate/c');
     await operator.type(START_C);
-    await expect
-      .poll(async () => (await operator.run('quorate cluster status')).text, SLOW_POLL)
-      .toContain('confirmed');
-    await next();
     await operator.kill('c');
     await next();
     await operator.expectHealthy(MEMBERS);
