@@ -10,7 +10,7 @@ import type { Report, Warner } from '../../core/report.ts';
 import { sleep, withTimeout } from '../../core/waiting/index.ts';
 import type { MemberProblem, MemberProblemReason } from '../log/problems.ts';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.ts';
-import type { MembershipRequest, ReplicatedLog } from '../log/replicated-log.ts';
+import type { MembershipRequest, ReplicatedLog, ReplicatedLogStatus } from '../log/replicated-log.ts';
 import type { CallOptions } from '../requests/call-options.ts';
 import { retryUntilDone, type RetryHandle } from './until-done.ts';
 
@@ -18,6 +18,12 @@ import { retryUntilDone, type RetryHandle } from './until-done.ts';
 export interface Roster {
   readonly members: readonly { readonly id: NodeId; readonly address: string | null; readonly voter: boolean }[];
   readonly problems: readonly MemberProblem[];
+}
+
+/** Derives the roster from the status of a node that is up to date. */
+export function rosterOf({ members: voters, addresses, problems = [] }: ReplicatedLogStatus): Roster {
+  const members = Object.entries(addresses).map(([id, address]) => ({ id, address, voter: voters.includes(id) }));
+  return { members, problems };
 }
 
 /** A server that joins or rejoins, and its client for the cluster's leader. */

@@ -16,7 +16,7 @@ import { ChannelRequests } from '../requests/request.ts';
 import { isLeaderPoll, LeaderNotifier } from '../sessions/leader-notifier.ts';
 import { LeaderRoute } from '../sessions/leader-route.ts';
 import { askLeader, type OperatorRequest } from './ask-leader.ts';
-import type { Roster } from './joining.ts';
+import { rosterOf, type Roster } from './joining.ts';
 
 type MemberRequest =
   | { readonly $cluster: 'status' }
@@ -145,11 +145,8 @@ async function answerAsLeader(
   await host.confirmLeadership(signal);
   requireLeader();
   switch (request.$cluster) {
-    case 'status': {
-      const { members: voters, addresses, problems = [] } = node.status();
-      const members = Object.entries(addresses).map(([id, address]) => ({ id, address, voter: voters.includes(id) }));
-      return { members, problems };
-    }
+    case 'status':
+      return rosterOf(node.status());
     case 'change':
       await host.change(request.change, { force: request.force, signal });
       return null;

@@ -10,7 +10,16 @@ import { rejoinRemedy } from '../log/log-errors.ts';
 import type { ResolvedLogNodeOptions } from '../log/log-options.ts';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.ts';
 import type { ChangeMembersOptions, MembershipRequest } from '../log/replicated-log.ts';
-import { hasHistory, joinAsVoter, readyAsVoter, removeFormerMember, type JoiningMember } from './joining.ts';
+import type { CallOptions } from '../requests/call-options.ts';
+import {
+  hasHistory,
+  joinAsVoter,
+  readyAsVoter,
+  removeFormerMember,
+  rosterOf,
+  type JoiningMember,
+  type Roster,
+} from './joining.ts';
 import { MemberChannel } from './member-channel.ts';
 
 /** The options by which a node of Raft, Multi-Paxos or Zab enters a running cluster. */
@@ -161,7 +170,13 @@ class Link implements ClusterLink {
     const { isNew } = this.#joining;
     const { reporter, clock } = this.#options;
     const report = reporter.failures(`${this.#member.id} cannot join yet`);
-    const { ended } = this.#lifetime.own(joinAsVoter(this.#member, isNew, report));
+    // A member with a log asks the leader only if it turns out to be a learner, so an ordinary restart reports nothing.
+    const ownRoster = async ({ signal }: CallOptions = {}): Promise<Roster> => {
+      await host.ready({ signal, timeoutMs: Infinity });
+      return rosterOf(host.node.status());
+    };
+    const cluster = { ...this.#member.cluster, ...(!isNew && { clusterStatus: ownRoster }) };
+    const { ended } = this.#lifetime.own(joinAsVoter({ ...this.#member, cluster }, isNew, report));
     void ended.then(() => this.#lifetime.isClosed || this.#seedAddresses!.keep([]));
     this.#ready = readyAsVoter(host, { reporter, clock, isNew, regained: ended });
   }

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { line, LogCluster, startLogCluster } from '../../support/log-cluster.ts';
 import { PROTOCOLS, type Cluster, type Options } from './protocols.ts';
 
@@ -43,13 +43,16 @@ describe.each(PROTOCOLS)('%s', (_, open) => {
       expect((await cluster.leader()).node.status().members).toEqual(['a', 'b', 'c', 'd', 'e']);
     });
 
-    it('opens a member with a log while the others are down', async () => {
+    it('opens a member with a log while the others are down, and reports nothing', async () => {
       const { cluster } = await running();
       const options = { members: ['a', 'd'], join: true };
       await startReady(cluster, 'd', options);
       await cluster.stopAll();
-      const { node } = await cluster.start('d', options);
+      const onError = vi.fn();
+      const { node } = await cluster.start('d', { ...options, onError });
+      await cluster.run(3000);
       expect(node.status().members).toContain('d');
+      expect(onError).not.toHaveBeenCalled();
     });
 
     it('promotes a learner whose join was interrupted', async () => {

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../core/node-id.ts';
+import { rosterOf } from '../../../host/cluster/joining.ts';
 import type { MemberProblem } from '../../../host/log/problems.ts';
 import type { ReplicatedLogStatus } from '../../../host/log/replicated-log.ts';
 import type { Capacity } from '../capacity.ts';
@@ -32,10 +33,11 @@ export type LeaderStatus = ReplicatedLogStatus & {
 
 /** Derives the cluster status from the leader's status. */
 export function toClusterStatus(status: LeaderStatus): ClusterStatus {
-  const { id: leader, members: voters, addresses, peers = [], problems = [] } = status;
-  const members = Object.entries(addresses).map(([id, address]): MemberStatus => {
-    const { lag = 0, silentMs = 0 } = peers.find((peer) => peer.id === id) ?? {};
-    return { id, address, voter: voters.includes(id), lag, silentMs: Math.round(silentMs) };
+  const { id: leader, peers = [] } = status;
+  const { members: listed, problems } = rosterOf(status);
+  const members = listed.map((member): MemberStatus => {
+    const { lag = 0, silentMs = 0 } = peers.find((peer) => peer.id === member.id) ?? {};
+    return { ...member, lag, silentMs: Math.round(silentMs) };
   });
   return { leader, members, problems };
 }
