@@ -19,7 +19,7 @@ export const layers = [
       ['host/members'],
       ['host/log'],
       ['host/consensus', 'host/sessions'],
-      ['host/cluster'],
+      ['host/cluster', 'host/forwarding'],
     ],
   },
   {

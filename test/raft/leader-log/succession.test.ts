@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Succession } from '../../../src/raft/leader-log/node/succession.ts';
+import { Succession } from '../../../src/host/forwarding/succession.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 it.each([

@@ -7,6 +7,10 @@ import { snapshotConflicts, extendHistory, type TermHistory } from '../../../hos
 import type { Position } from '../../../host/consensus/joining.ts';
 import { Emitter, type NodeEmitter } from '../../../host/driver/emitter.ts';
 import { callListeners } from '../../../host/driver/node-events.ts';
+import { BlockedCallers } from '../../../host/forwarding/blocked-callers.ts';
+import { openForwardedProposals, type ForwardedProposals } from '../../../host/forwarding/forwarded-proposals.ts';
+import { Forwarding, type ForwardingHost } from '../../../host/forwarding/forwarding.ts';
+import { establishedLeader, Succession } from '../../../host/forwarding/succession.ts';
 import { IdentityAnnouncer } from '../../../host/log/identity-announcer.ts';
 import { silentSuccessorError, divergedError } from '../../../host/log/log-errors.ts';
 import { LogHost } from '../../../host/log/log-host.ts';
@@ -29,21 +33,17 @@ import type { LeaderLogOutput } from '../commands.ts';
 import { highestKnownCommit } from '../commit-marker.ts';
 import { memberIdsIn, membersIn } from '../configuration.ts';
 import type { Configuration, Entry, Member } from '../entry.ts';
-import { Forwarding, type ForwardingHost } from '../forwarding.ts';
 import { termAt } from '../log.ts';
 import type { LeaderLogMachine } from '../machine.ts';
 import type { LeaderLogMessage } from '../messages.ts';
 import { snapshotHeader } from '../record-codec.ts';
 import { currentConfiguration, type ConfigurationAt, type LeaderLogState, type SnapshotHeader } from '../state.ts';
-import { BlockedCallers } from './blocked-callers.ts';
 import { startFailback } from './failback.ts';
-import { openForwardedProposals, type ForwardedProposals } from './forwarded-proposals.ts';
 import { createHostOptions, type Host, type HostOptions } from './host.ts';
 import { LeadershipManager, type Leadership } from './leadership.ts';
 import type { ResolvedNodeOptions } from './options.ts';
 import { RemovalWatch } from './removal-watch.ts';
 import { machineStatus, diagnosticsOf, type LeaderLogStatus } from './status.ts';
-import { establishedLeader, Succession } from './succession.ts';
 
 /** The events of a node, with the arguments of their listeners. */
 export interface LeaderLogEvents<Role extends string = string> extends LogNodeEvents {

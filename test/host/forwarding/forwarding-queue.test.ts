@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { QuorateError, TimeoutError } from '../../../src/core/errors.ts';
 import type { DropReason } from '../../../src/core/transport.ts';
+import type { PositionedBody } from '../../../src/host/forwarding/forwarding-channel.ts';
+import { ForwardingQueue } from '../../../src/host/forwarding/forwarding-queue.ts';
+import type { OnReceipt } from '../../../src/host/forwarding/forwarding.ts';
 import { NotLeaderError } from '../../../src/host/log/log-errors.ts';
 import { RequestError } from '../../../src/host/requests/request.ts';
-import type { PositionedBody } from '../../../src/raft/leader-log/forwarding-channel.ts';
-import { ForwardingQueue } from '../../../src/raft/leader-log/forwarding-queue.ts';
-import type { OnReceipt } from '../../../src/raft/leader-log/forwarding.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 /** Fills the initial window by itself. */

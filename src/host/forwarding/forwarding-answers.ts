@@ -8,8 +8,8 @@ import { inMicrotask } from '../../core/microtask.ts';
 import type { NodeId } from '../../core/node-id.ts';
 import { isCount } from '../../core/parsing.ts';
 import { trySend, type Channel, type ChannelListener, type DropReason } from '../../core/transport.ts';
-import type { Position } from '../../host/consensus/joining.ts';
-import type { Envelope } from '../../host/requests/request-envelope.ts';
+import type { Position } from '../consensus/joining.ts';
+import type { Envelope } from '../requests/request-envelope.ts';
 import { PositionedBody } from './forwarding-channel.ts';
 
 type Receipt = readonly [run: number, ticket: number, term: number, index: number];

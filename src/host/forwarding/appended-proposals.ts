@@ -1,4 +1,4 @@
-import type { Position } from '../../../host/consensus/joining.ts';
+import type { Position } from '../consensus/joining.ts';
 
 /**
  * The forwarded proposals whose entries the leader has appended, but not confirmed as committed. Leaders of different

@@ -3,7 +3,6 @@ import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
-import { intercept } from '../../host/requests/intercept.ts';
 import { openOnStore } from '../../services/primary-backup/node-store.ts';
 import {
   line,
@@ -14,6 +13,7 @@ import {
   type MemberOptions,
   type Open,
 } from '../../support/log-cluster.ts';
+import { intercept } from '../requests/intercept.ts';
 
 type Options = RaftNodeOptions<string>;
 type OpenNode = Open<RaftNode<string>, Options>;

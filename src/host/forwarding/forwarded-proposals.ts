@@ -1,22 +1,19 @@
-import { copyBytes } from '../../../core/bytes.ts';
-import type { Cancel, Clock } from '../../../core/clock.ts';
-import { crc32 } from '../../../core/crc32.ts';
-import { isQuorateError, TimeoutError } from '../../../core/errors.ts';
-import { unlessAborted } from '../../../core/waiting/index.ts';
-import type { Position } from '../../../host/consensus/joining.ts';
-import { proposalLostError, replacedError } from '../../../host/log/log-errors.ts';
-import type { CallOptions } from '../../../host/requests/call-options.ts';
-import { openCall, type OpenCall } from '../../../host/requests/open-calls.ts';
-import type { Entry } from '../entry.ts';
-import { unpackResult } from '../forwarded-result.ts';
-import { PositionedBody } from '../forwarding-channel.ts';
-import { ForwardingQueue } from '../forwarding-queue.ts';
-import { MAX_FORWARDED, type Forwarding, type OnReceipt } from '../forwarding.ts';
-import type { LeaderLogState } from '../state.ts';
+import { copyBytes } from '../../core/bytes.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { crc32 } from '../../core/crc32.ts';
+import { isQuorateError, TimeoutError } from '../../core/errors.ts';
+import { unlessAborted } from '../../core/waiting/index.ts';
+import type { Position } from '../consensus/joining.ts';
+import { proposalLostError, replacedError } from '../log/log-errors.ts';
+import type { CallOptions } from '../requests/call-options.ts';
+import { openCall, type OpenCall } from '../requests/open-calls.ts';
 import { AppendedProposals } from './appended-proposals.ts';
 import { AwaitedReplies } from './awaited-replies.ts';
-import type { Host } from './host.ts';
-import type { ResolvedNodeOptions } from './options.ts';
+import { unpackResult } from './forwarded-result.ts';
+import { PositionedBody } from './forwarding-channel.ts';
+import { ForwardingQueue } from './forwarding-queue.ts';
+import { MAX_FORWARDED, type Forwarding, type OnReceipt } from './forwarding.ts';
+import type { ForwardingOptions, LeaderView, LocalLog, TermEntry } from './protocol-view.ts';
 
 /** A fingerprint is a hash of this many bytes at the start of a command; see {@link fingerprintOf}. */
 const FINGERPRINT_BYTES = 256;
@@ -30,7 +27,7 @@ const CUT_OFF_TIMEOUTS = 6;
 /** Tells whether this node can still receive entries. */
 interface Reception {
   readonly removal: { readonly isRemoved: boolean };
-  readonly state: Pick<LeaderLogState, 'role' | 'leaderContact' | 'commitIndex'>;
+  readonly state: LeaderView;
 }
 
 interface Proposal<Result> extends OpenCall<Result> {
@@ -67,7 +64,7 @@ interface AppliedEntry<Result> {
 export class ForwardedProposals<Result> {
   readonly #clock: Clock;
   readonly queue: ForwardingQueue;
-  readonly #log: Host<Result>['log'];
+  readonly #log: LocalLog<Result>;
   readonly #proposeLocally: ProposeLocally<Result>;
   readonly #reception: Reception | undefined;
   readonly #timeoutMs: number;
@@ -90,9 +87,9 @@ export class ForwardedProposals<Result> {
   #contactAt = -Infinity;
 
   constructor(
-    options: ResolvedNodeOptions<Result>,
+    options: ForwardingOptions,
     forwarding: ForwardingQueue,
-    log: Host<Result>['log'],
+    log: LocalLog<Result>,
     proposeLocally: ProposeLocally<Result>,
     reception?: Reception,
   ) {
@@ -229,7 +226,7 @@ export class ForwardedProposals<Result> {
     });
   }
 
-  #handleApplied(entries: readonly Entry[], results: readonly Result[]): void {
+  #handleApplied(entries: readonly TermEntry[], results: readonly Result[]): void {
     if (this.#pendingCount === 0 && this.#awaitingApply.size === 0) return;
     let next = 0;
     for (const { type, term, index, data } of entries) {
@@ -239,7 +236,7 @@ export class ForwardedProposals<Result> {
       const appended = this.#appended.take({ term, index });
       if (appended !== undefined) this.#settleAfterReply(appended, entry);
       if (proposal !== undefined) settle(proposal, entry);
-      else if (appended === undefined && type === 'command' && this.#fingerprints.has(fingerprintOf(data)))
+      else if (appended === undefined && type === 'command' && this.#fingerprints.has(fingerprintOf(data as Uint8Array)))
         this.#results.set(index, entry);
     }
     // Terms never decrease along a log, so the remaining entries of earlier terms can no longer be committed.
@@ -285,11 +282,11 @@ export class ForwardedProposals<Result> {
 
 /** Creates a follower's side of forwarding, which sends its proposals through a {@link ForwardingQueue}. */
 export function openForwardedProposals<Result>(
-  options: ResolvedNodeOptions<Result>,
+  options: ForwardingOptions,
   forwarding: Forwarding,
-  log: Host<Result>['log'],
+  log: LocalLog<Result>,
   proposeLocally: ProposeLocally<Result>,
-  reception: Reception & { readonly state: LeaderLogState },
+  reception: Reception,
 ): ForwardedProposals<Result> {
   return new ForwardedProposals(
     options,

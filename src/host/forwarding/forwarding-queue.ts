@@ -3,16 +3,15 @@ import { LinkedMap } from '../../core/collections/linked-map.ts';
 import { ClosedError, isQuorateError, OverloadedError, TimeoutError, type QuorateError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
 import { Lifetime } from '../../core/waiting/index.ts';
-import { NotLeaderError } from '../../host/log/log-errors.ts';
-import type { CallOptions } from '../../host/requests/call-options.ts';
-import { openCall, type OpenCall } from '../../host/requests/open-calls.ts';
-import { RequestError } from '../../host/requests/request.ts';
+import { NotLeaderError } from '../log/log-errors.ts';
+import type { CallOptions } from '../requests/call-options.ts';
+import { openCall, type OpenCall } from '../requests/open-calls.ts';
+import { RequestError } from '../requests/request.ts';
 import { PositionedBody } from './forwarding-channel.ts';
 import { ForwardingWindow, type Mark } from './forwarding-window.ts';
 import type { Forwarding, OnReceipt } from './forwarding.ts';
-import type { ResolvedNodeOptions } from './node/options.ts';
-import { establishedLeader } from './node/succession.ts';
-import type { LeaderLogState } from './state.ts';
+import type { ForwardingOptions, LeaderView } from './protocol-view.ts';
+import { establishedLeader } from './succession.ts';
 
 /** The limit on the waiting commands, unless `maxUncommittedBytes` is higher: four times a default send queue. */
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
@@ -55,9 +54,9 @@ interface Link {
  * overload would otherwise fill the link with proposals that are about to time out.
  */
 export class ForwardingQueue {
-  readonly #options: ResolvedNodeOptions<unknown>;
+  readonly #options: ForwardingOptions;
   readonly #clock: Clock;
-  readonly #state: Pick<LeaderLogState, 'role' | 'leader' | 'currentTerm' | 'commitIndex'>;
+  readonly #state: LeaderView;
   readonly #forwarding: Forwarding;
   readonly #waiting: Queue = new LinkedMap();
   /** The proposals that a leader has refused. They are older than those in `#waiting`. */
@@ -69,7 +68,7 @@ export class ForwardingQueue {
   #link: Link | undefined;
   #cancelTimer: Cancel | undefined;
 
-  constructor(options: ResolvedNodeOptions<unknown>, state: LeaderLogState, forwarding: Forwarding) {
+  constructor(options: ForwardingOptions, state: LeaderView, forwarding: Forwarding) {
     this.#options = options;
     this.#clock = options.clock;
     this.#state = state;

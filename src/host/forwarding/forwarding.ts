@@ -2,21 +2,21 @@ import { isBytes } from '../../core/bytes.ts';
 import { MalformedError, OverloadedError, type QuorateError } from '../../core/errors.ts';
 import { isNodeId, type NodeId } from '../../core/node-id.ts';
 import type { DropReason } from '../../core/transport.ts';
-import type { Position } from '../../host/consensus/joining.ts';
-import { groupChannelName } from '../../host/driver/group.ts';
-import { restrictToOwnCluster } from '../../host/log/cluster-requests.ts';
-import { NotLeaderError } from '../../host/log/log-errors.ts';
-import type { OnAppended } from '../../host/log/proposals.ts';
-import { throwForRemoteCaller } from '../../host/log/state-machine.ts';
-import type { CallOptions } from '../../host/requests/call-options.ts';
-import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../../host/requests/request.ts';
-import type { RequestContext } from '../../host/requests/serve.ts';
+import type { Position } from '../consensus/joining.ts';
+import { groupChannelName } from '../driver/group.ts';
+import { restrictToOwnCluster } from '../log/cluster-requests.ts';
+import { NotLeaderError } from '../log/log-errors.ts';
+import type { OnAppended } from '../log/proposals.ts';
+import { throwForRemoteCaller } from '../log/state-machine.ts';
+import type { CallOptions } from '../requests/call-options.ts';
+import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../requests/request.ts';
+import type { RequestContext } from '../requests/serve.ts';
+import type { BlockedCallers } from './blocked-callers.ts';
 import { DuplicateFilter } from './duplicate-filter.ts';
 import { packResult } from './forwarded-result.ts';
 import { AnswerChannel } from './forwarding-answers.ts';
 import { PositionedBody, withPositions } from './forwarding-channel.ts';
-import type { BlockedCallers } from './node/blocked-callers.ts';
-import type { ResolvedNodeOptions } from './node/options.ts';
+import type { ForwardingOptions } from './protocol-view.ts';
 
 /** The node's methods that {@link Forwarding} calls on behalf of other servers. */
 export interface ForwardingHost {
@@ -68,7 +68,7 @@ export class Forwarding {
   #longPolls = 0;
 
   /** @param blocked - the local callers that were refused as `overloaded` */
-  constructor(options: ResolvedNodeOptions<unknown>, blocked: BlockedCallers, host: ForwardingHost) {
+  constructor(options: ForwardingOptions, blocked: BlockedCallers, host: ForwardingHost) {
     const { transport, group, clock, callTimeoutMs, onError, log } = options;
     this.#timeoutMs = callTimeoutMs;
     this.#blockedCallers = blocked;

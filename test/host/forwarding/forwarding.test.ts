@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ChannelListener } from '../../../src/core/transport.ts';
-import { PositionedBody, withPositions } from '../../../src/raft/leader-log/forwarding-channel.ts';
-import { Forwarding, type ForwardingHost } from '../../../src/raft/leader-log/forwarding.ts';
+import { PositionedBody, withPositions } from '../../../src/host/forwarding/forwarding-channel.ts';
+import { Forwarding, type ForwardingHost } from '../../../src/host/forwarding/forwarding.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
 
 const command = Uint8Array.of(1);

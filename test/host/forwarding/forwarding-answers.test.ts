@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import type { DropReason } from '../../../src/core/transport.ts';
-import { AnswerChannel } from '../../../src/raft/leader-log/forwarding-answers.ts';
-import { PositionedBody } from '../../../src/raft/leader-log/forwarding-channel.ts';
+import { AnswerChannel } from '../../../src/host/forwarding/forwarding-answers.ts';
+import { PositionedBody } from '../../../src/host/forwarding/forwarding-channel.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
-import { CountingClock } from '../../host/driver/counting-clock.ts';
+import { CountingClock } from '../driver/counting-clock.ts';
 
 interface Message {
   readonly type: string;

@@ -1,4 +1,4 @@
-import type { Cancel, Clock } from '../../../core/clock.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
 
 /**
  * The forwarded proposals that this node has applied, and whose calls wait until the leader has applied them too. That

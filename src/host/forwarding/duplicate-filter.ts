@@ -1,6 +1,6 @@
 import { QuorateError } from '../../core/errors.ts';
-import { proposalLostError } from '../../host/log/log-errors.ts';
-import type { RequestContext } from '../../host/requests/serve.ts';
+import { proposalLostError } from '../log/log-errors.ts';
+import type { RequestContext } from '../requests/serve.ts';
 
 /** The minimum number of recent proposals whose ids are tracked individually. */
 const DEDUP_WINDOW = 16_384;

@@ -1,11 +1,10 @@
-import type { NodeId } from '../../../core/node-id.ts';
-import { linkAbort, sleep } from '../../../core/waiting/index.ts';
-import type { LeaderLogState } from '../state.ts';
-import type { ResolvedNodeOptions } from './options.ts';
+import type { NodeId } from '../../core/node-id.ts';
+import { linkAbort, sleep } from '../../core/waiting/index.ts';
+import type { ForwardingOptions, LeaderView } from './protocol-view.ts';
 
 /** The leader that takes proposals, as far as the node `id` knows. */
 export function establishedLeader(
-  { leader, role }: Pick<LeaderLogState, 'leader' | 'role'>,
+  { leader, role }: LeaderView,
   id: NodeId,
 ): NodeId | null {
   return leader === id && role !== 'leader' ? null : leader;
@@ -16,8 +15,8 @@ export function establishedLeader(
  * A leader that has fallen silent starts no such wait: nothing says that another can be elected.
  */
 export class Succession {
-  readonly #options: ResolvedNodeOptions<unknown>;
-  readonly #state: LeaderLogState;
+  readonly #options: ForwardingOptions;
+  readonly #state: LeaderView;
   /** The leader at the last update. */
   #leader: NodeId | null = null;
   /** When the last handover began. */
@@ -25,7 +24,7 @@ export class Succession {
   /** Aborts when a leader is known, or the node closes. */
   #ended: AbortController | undefined;
 
-  constructor(options: ResolvedNodeOptions<unknown>, state: LeaderLogState) {
+  constructor(options: ForwardingOptions, state: LeaderView) {
     this.#options = options;
     this.#state = state;
   }

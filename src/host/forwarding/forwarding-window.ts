@@ -1,4 +1,4 @@
-import type { ResolvedLeaderLogOptions } from './options.ts';
+import type { ForwardingOptions } from './protocol-view.ts';
 
 /** A request counts as this many bytes more than its command, so that the window also limits the number of requests. */
 const REQUEST_BYTES = 256;
@@ -48,7 +48,7 @@ export class ForwardingWindow {
   #lastDelayMs = 0;
   #waitingSince = 0;
 
-  constructor(options: Pick<ResolvedLeaderLogOptions, 'electionTimeoutMs' | 'maxInflightBytes'>) {
+  constructor(options: Pick<ForwardingOptions['tuning'], 'electionTimeoutMs' | 'maxInflightBytes'>) {
     this.#electionTimeoutMs = options.electionTimeoutMs;
     this.#maxBytes = Math.max(DEFAULT_MAX_BYTES, 2 * options.maxInflightBytes);
   }

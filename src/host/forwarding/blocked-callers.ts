@@ -1,7 +1,7 @@
-import type { Cancel, Clock } from '../../../core/clock.ts';
-import { checkSignal, Lifetime } from '../../../core/waiting/index.ts';
-import type { CallOptions } from '../../../host/requests/call-options.ts';
-import { openCall, type OpenCall } from '../../../host/requests/open-calls.ts';
+import type { Cancel, Clock } from '../../core/clock.ts';
+import { checkSignal, Lifetime } from '../../core/waiting/index.ts';
+import type { CallOptions } from '../requests/call-options.ts';
+import { openCall, type OpenCall } from '../requests/open-calls.ts';
 
 /** Options of {@link BlockedCallers}. */
 export interface BlockedCallersOptions {

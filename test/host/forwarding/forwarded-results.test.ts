@@ -2,13 +2,13 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it, vi } from 'vitest';
 import { OverloadedError, QuorateError, type Outcome } from '../../../src/core/errors.ts';
+import { ForwardedProposals } from '../../../src/host/forwarding/forwarded-proposals.ts';
+import { packResult, unpackResult } from '../../../src/host/forwarding/forwarded-result.ts';
+import { PositionedBody } from '../../../src/host/forwarding/forwarding-channel.ts';
+import { MAX_FORWARDED, type OnReceipt } from '../../../src/host/forwarding/forwarding.ts';
 import type { CallOptions } from '../../../src/host/requests/call-options.ts';
-import { packResult, unpackResult } from '../../../src/raft/leader-log/forwarded-result.ts';
-import { PositionedBody } from '../../../src/raft/leader-log/forwarding-channel.ts';
-import { MAX_FORWARDED, type OnReceipt } from '../../../src/raft/leader-log/forwarding.ts';
-import { ForwardedProposals } from '../../../src/raft/leader-log/node/forwarded-proposals.ts';
 import { VirtualClock } from '../../../src/tools/testing/virtual-clock.ts';
-import { CountingClock } from '../../host/driver/counting-clock.ts';
+import { CountingClock } from '../driver/counting-clock.ts';
 
 const nextTask = () => new Promise(setImmediate);
 

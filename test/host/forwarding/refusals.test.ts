@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { OverloadedError } from '../../src/core/errors.ts';
-import { VirtualClock } from '../../src/entries/testing.ts';
-import { MemoryNetwork } from '../../src/entries/transport/memory.ts';
-import { NotLeaderError } from '../../src/host/log/log-errors.ts';
-import { PositionedBody } from '../../src/raft/leader-log/forwarding-channel.ts';
-import { Forwarding } from '../../src/raft/leader-log/forwarding.ts';
-import { BlockedCallers } from '../../src/raft/leader-log/node/blocked-callers.ts';
+import { OverloadedError } from '../../../src/core/errors.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { BlockedCallers } from '../../../src/host/forwarding/blocked-callers.ts';
+import { PositionedBody } from '../../../src/host/forwarding/forwarding-channel.ts';
+import { Forwarding } from '../../../src/host/forwarding/forwarding.ts';
+import { NotLeaderError } from '../../../src/host/log/log-errors.ts';
 
 /** A follower whose leader `a` refuses every proposal. */
 function refusedWith(error: Error) {

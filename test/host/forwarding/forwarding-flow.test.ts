@@ -4,8 +4,8 @@ import { meaningOf } from '../../../src/core/error-meaning.ts';
 import { OverloadedError, type QuorateError } from '../../../src/core/errors.ts';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
 import { RequestError } from '../../../src/host/requests/request.ts';
-import { intercept } from '../../host/requests/intercept.ts';
 import { line, numberedLines, startLogCluster, type MemberOptions } from '../../support/log-cluster.ts';
+import { intercept } from '../requests/intercept.ts';
 
 type Options = RaftNodeOptions<string>;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DuplicateFilter } from '../../../src/raft/leader-log/duplicate-filter.ts';
+import { DuplicateFilter } from '../../../src/host/forwarding/duplicate-filter.ts';
 
 it('DuplicateFilter refuses an id that has left its window, and accepts later ids in any order', () => {
   const filter = new DuplicateFilter();

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { VirtualClock } from '../../src/entries/testing.ts';
-import { BlockedCallers } from '../../src/raft/leader-log/node/blocked-callers.ts';
-import { CountingClock } from '../host/driver/counting-clock.ts';
+import { VirtualClock } from '../../../src/entries/testing.ts';
+import { BlockedCallers } from '../../../src/host/forwarding/blocked-callers.ts';
+import { CountingClock } from '../driver/counting-clock.ts';
 
 function setUp() {
   const clock = new VirtualClock();
