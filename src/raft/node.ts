@@ -26,8 +26,8 @@ export interface RaftPeerStatus extends FollowerStatus {}
 export interface RaftQueues extends LeaderLogQueues {}
 
 /**
- * One server of a Raft cluster. Propose commands on the leader: other members refuse them with a {@link NotLeaderError}
- * that names the leader, unless `forwardProposals` is set. Reads work on every member that knows of a leader.
+ * One server of a Raft cluster. With `forwardProposals`, any member takes any call, and waits through an election.
+ * Without it, a follower serves reads, and refuses proposals with a {@link NotLeaderError} that names the leader.
  *
  * - Followers apply the last write of a burst up to 2 ms late.
  * - A sole voter becomes leader as soon as it opens, so add listeners before you await anything else. With

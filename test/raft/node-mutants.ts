@@ -30,8 +30,8 @@ export const nodeMutants: readonly Mutant[] = [
   {
     name: 'a stopping leader accepts forwarded proposals',
     suite: 'test/raft/node-handover.test.ts',
-    file: 'raft/leader-log/node/node.ts',
-    find: '  async #proposeLocally(command: Uint8Array, options?: CallOptions, onAppended?: OnAppended): Promise<Result> {\n    this.#requireAccepting();\n',
+    file: 'host/forwarding/forwarder.ts',
+    find: '  async #proposeLocally(command: Uint8Array, options?: CallOptions, onAppended?: OnAppended): Promise<Result> {\n    this.#node.requireAccepting();\n',
     replace:
       '  async #proposeLocally(command: Uint8Array, options?: CallOptions, onAppended?: OnAppended): Promise<Result> {\n',
   },
@@ -53,7 +53,7 @@ export const nodeMutants: readonly Mutant[] = [
     name: 'drained is not emitted when reads are accepted again',
     suite: queues,
     file: 'raft/leader-log/node/node.ts',
-    find: '        this.#host.deliver(output);\n        return this.#blockedCallers.drained();\n',
+    find: '        this.#host.deliver(output);\n        return this.#forwarder.blockedCallers.drained();\n',
     replace: '        return this.#host.deliver(output);\n',
   },
   {

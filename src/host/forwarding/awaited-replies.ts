@@ -7,7 +7,7 @@ import type { Cancel, Clock } from '../../core/clock.ts';
 export class AwaitedReplies<Proposal> {
   readonly #clock: Clock;
   readonly #silenceMs: number;
-  /** In the order in which they were applied, and so by ascending term. */
+  /** In the order in which they were applied, which is mostly by ascending term. */
   readonly #waiting = new Map<Proposal, { readonly term: number; readonly settle: () => void }>();
   #silentSince = 0;
   #cancelTimer: Cancel | undefined;

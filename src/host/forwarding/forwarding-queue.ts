@@ -2,6 +2,7 @@ import type { Cancel, Clock } from '../../core/clock.ts';
 import { LinkedMap } from '../../core/collections/linked-map.ts';
 import { ClosedError, isQuorateError, OverloadedError, TimeoutError, type QuorateError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
+import type { DropReason } from '../../core/transport.ts';
 import { Lifetime } from '../../core/waiting/index.ts';
 import { NotLeaderError } from '../log/log-errors.ts';
 import type { CallOptions } from '../requests/call-options.ts';
@@ -19,10 +20,18 @@ const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 /** Waiting proposals are held back while a commit takes more than this share of `callTimeoutMs`. */
 const MAX_COMMIT_DELAY_SHARE = 0.25;
 
-interface Proposal {
+/** The arguments of a call of `propose`. */
+export interface ForwardedCall {
   readonly command: Uint8Array;
   readonly options: CallOptions | undefined;
+  /** Whether the proposal waits for the next leader if this one is unreachable. */
+  readonly followsLeader: boolean;
+}
+
+interface Proposal extends ForwardedCall {
   readonly onReceipt: OnReceipt;
+  /** Called with each leader that the proposal is sent to. */
+  readonly onSend: (leader: NodeId) => void;
   /** Called instead of sending, if this node has become the leader. */
   readonly onLeading: () => void;
 }
@@ -37,7 +46,7 @@ interface Link {
   readonly window: ForwardingWindow;
   /** Whether the leader has sent a receipt. Until then, probes show how fast the link is. */
   sendsReceipts: boolean;
-  /** Nothing is sent before this time, because the leader has refused a proposal while it hands over. */
+  /** Nothing is sent before this time, because the leader is unreachable, or has refused a proposal during a handover. */
   pausedUntil: number;
   /** The index in the leader's last reply. */
   repliedIndex: number;
@@ -92,11 +101,28 @@ export class ForwardingQueue {
       const reply = this.#send(link, proposal, deadline, this.#options.callTimeoutMs);
       if (reply !== null) return reply;
       // Other traffic has filled the send queue, so no acknowledgement will tell when it has space.
-      if (link.window.inflightBytes === 0) this.refuse(`the send queue to ${link.leader}`, 'maxQueuedBytes');
+      if (link.window.inflightBytes === 0 && !this.#isPaused(link))
+        this.refuse(`the send queue to ${link.leader}`, 'maxQueuedBytes');
     }
+    this.#requireSpace(bytes);
+    return this.#wait(this.#waiting, proposal, deadline);
+  }
+
+  /** Like `propose`, for a command that an earlier attempt has certainly not applied. It goes before newer commands. */
+  proposeAgain(proposal: Proposal, deadline: number): Promise<unknown> {
+    this.#lifetime.requireOpen();
+    this.#requireSpace(proposal.command.length);
+    return this.#wait(this.#refused, proposal, deadline);
+  }
+
+  #requireSpace(bytes: number): void {
     const maxBytes = Math.max(MAX_WAITING_BYTES, this.#options.tuning.maxUncommittedBytes);
     if (this.#waitingBytes + bytes > maxBytes) this.refuse('bytes of forwarded proposals', maxBytes);
-    return this.#wait(this.#waiting, proposal, deadline);
+  }
+
+  /** Rejects the proposals that were not sent. */
+  rejectWaiting(toError: () => Error): void {
+    this.#rejectWhile(always, toError);
   }
 
   /** Refuses a proposal as `overloaded`, and holds the callers of `drained` until the leader has capacity. */
@@ -173,7 +199,10 @@ export class ForwardingQueue {
     const earliest = this.#clock.now() + 1.5 * delayMs; // the delay grows during an overload
     this.#rejectWhile(
       ({ deadline }) => deadline <= earliest,
-      () => new TimeoutError('the wait to forward the proposal', this.#options.callTimeoutMs, { outcome: 'failed' }),
+      () => {
+        const subject = link === undefined ? 'the wait for a leader' : 'the wait to forward the proposal';
+        return new TimeoutError(subject, this.#options.callTimeoutMs, { outcome: 'failed' });
+      },
     );
     if (link === undefined || this.#isPaused(link)) return;
     // Several followers can send more than the leader can replicate, and receipts overtake its backlog.
@@ -209,11 +238,12 @@ export class ForwardingQueue {
     return uncommitted.length === 0 ? 0 : this.#clock.now() - uncommitted[0]!.sentAt;
   }
 
-  /** Returns `null` if the send queue is full. */
+  /** Returns `null` if the proposal must wait, because the send queue is full or the leader is unreachable. */
   #send(link: Link, proposal: Proposal, deadline: number, timeoutMs: number): Promise<unknown> | null {
     const { command, options, onReceipt } = proposal;
     const { leader, term, window } = link;
     const request = new PositionedBody(command, term, ++this.#lastTicket);
+    proposal.onSend(leader);
     const reply = this.#forwarding.propose(
       leader,
       request,
@@ -227,12 +257,8 @@ export class ForwardingQueue {
         this.sendWaiting();
       },
     );
-    if (this.#forwarding.lastDrop === 'queue-full') {
-      reply.catch(doNothing);
-      window.queueFull();
-      return null;
-    }
-    if (this.#forwarding.lastDrop !== null) return reply;
+    const drop = this.#forwarding.lastDrop;
+    if (drop !== null) return this.#keepIfDropped(drop, link, proposal, reply);
     const mark = window.sent(command.length, this.#clock.now());
     // Before the window is released, so that no later proposal overtakes a refused proposal.
     const answer = reply.then(
@@ -245,6 +271,16 @@ export class ForwardingQueue {
     this.#releaseOn(reply, window, mark.end, mark);
     if (!link.sendsReceipts && window.isProbeDue) this.#probe(link, mark);
     return answer;
+  }
+
+  /** Returns `null` if a proposal that the transport has refused should wait, and otherwise its rejected reply. */
+  #keepIfDropped(drop: DropReason, link: Link, proposal: Proposal, reply: Promise<unknown>): Promise<unknown> | null {
+    if (drop === 'queue-full') link.window.queueFull();
+    else if (proposal.followsLeader && (drop === 'unreachable' || drop === 'dropped'))
+      link.pausedUntil = this.#clock.now() + this.#options.tuning.heartbeatIntervalMs;
+    else return reply;
+    reply.catch(doNothing);
+    return null;
   }
 
   /** @param mark - of the last request, if the probe follows it at once and so takes the same time */
@@ -283,11 +319,10 @@ export class ForwardingQueue {
     });
   }
 
-  /** Rejects the proposals that were not sent. */
   #close(): void {
     void this.#lifetime.close();
     this.#cancelTimer?.();
-    this.#rejectWhile(always, () => new ClosedError('the node'));
+    this.rejectWaiting(() => new ClosedError('the node'));
   }
 }
 

@@ -135,7 +135,7 @@ export class Forwarding {
     onReceipt?: OnReceipt,
   ): Promise<unknown> {
     const ticket = command.index;
-    this.#channel.lastDrop = 'dropped'; // in case the request fails before it reaches the channel
+    this.#channel.lastDrop = 'closed'; // in case the request fails before it reaches the channel
     try {
       const reply = this.#requests.request(leader, command, { signal, timeoutMs });
       const id = this.#channel.lastId;

@@ -35,6 +35,19 @@ export class NotLeaderError extends QuorateError {
   }
 }
 
+/** This member was removed from its cluster, and so reaches no leader. Code `not-leader`. */
+export function removedMemberError(): NotLeaderError {
+  const message = 'this member was removed from its cluster; call another member, or open a session on a LeaderRoute';
+  return Object.assign(new NotLeaderError(null), { message });
+}
+
+/** Whether a proposal has had no effect because the leader has changed or is changing, so that the next may take it. */
+export function isUndelivered(error: unknown): boolean {
+  return (
+    isQuorateError(error) && error.outcome === 'failed' && /^(?:not-leader|transferring|replaced)$/.test(error.code)
+  );
+}
+
 /** A command exceeds the size limit of `container`, which is a message or the proposal queue. Code `too-large`. */
 export function tooLargeError(bytes: number, limit: number, container: string): QuorateError {
   const detail = `the command has ${bytes} bytes; at most ${limit} fit into ${container}`;

@@ -5,7 +5,7 @@ import { Histogram } from '../../core/histogram.ts';
 import { inMicrotask } from '../../core/microtask.ts';
 import type { CallOptions } from '../requests/call-options.ts';
 import { openCall, OpenCalls, type OpenCall } from '../requests/open-calls.ts';
-import { proposalLostError, replacedError } from './log-errors.ts';
+import { isUndelivered, proposalLostError, replacedError } from './log-errors.ts';
 import { LATENCY_BUCKETS_SECONDS } from './round-trips.ts';
 
 /** Receives the position of a proposal's entry, which is not committed yet. @internal */
@@ -17,7 +17,7 @@ interface Proposal<Result> extends OpenCall<Result> {
    * index.
    */
   term: number;
-  bytes: number;
+  payload: Uint8Array;
   onAppended: OnAppended | undefined;
 }
 
@@ -59,6 +59,8 @@ export class Proposals<Result> {
   readonly #options: ProposalsOptions;
   readonly #waiting: OpenCalls<number, Proposal<Result>>;
   readonly #batches = new Map<number, readonly Proposal<Result>[]>();
+  /** The proposals that another leader may take, by the error that rejected them. */
+  readonly #undelivered = new WeakMap<object, Proposal<Result>>();
   #openBatch: Batch<Result> | null = null;
   /** How long successful proposals took, in seconds. */
   readonly seconds = new Histogram(LATENCY_BUCKETS_SECONDS);
@@ -122,9 +124,9 @@ export class Proposals<Result> {
       throw this.overloaded();
     }
     batch.bytes = bytes;
-    batch.payloads.push(copyBytes(payload)); // copied, because the log keeps it for lagging followers
     proposal.term = 0;
-    proposal.bytes = payload.length;
+    proposal.payload = copyBytes(payload); // copied, because the log keeps it for lagging followers
+    batch.payloads.push(proposal.payload);
     proposal.onAppended = onAppended;
     batch.proposals.push(proposal);
   }
@@ -163,7 +165,24 @@ export class Proposals<Result> {
     this.#batches.delete(id);
     this.#lastRefused = Math.max(this.#lastRefused, id);
     this.#options.onRefused?.();
-    for (const proposal of batch) proposal.reject(reason());
+    for (const proposal of batch) this.#fail(proposal, reason());
+  }
+
+  #fail(proposal: Proposal<Result>, error: QuorateError): void {
+    if (isUndelivered(error)) this.#undelivered.set(error, proposal);
+    proposal.reject(error);
+  }
+
+  /**
+   * Returns the proposal that was rejected with this error, if the next leader may take it. It then no longer counts as
+   * failed. The caller thus needs no copy of a command in advance.
+   *
+   * @internal
+   */
+  takeUndelivered(error: unknown): { readonly payload: Uint8Array; readonly deadline: number } | undefined {
+    const proposal = this.#undelivered.get(error as object);
+    if (this.#undelivered.delete(error as object)) this.#startedCount--;
+    return proposal;
   }
 
   /** Returns the error for a proposal that is refused because the queue is full. */
@@ -181,7 +200,8 @@ export class Proposals<Result> {
   applied(index: number, term: number | null, result: Result | undefined, now?: number): void {
     const proposal = this.#waiting.take(index);
     if (proposal === undefined) return;
-    if (proposal.term !== term) return proposal.reject(this.#options.replaced?.(proposal.bytes) ?? replacedError());
+    if (proposal.term !== term)
+      return this.#fail(proposal, this.#options.replaced?.(proposal.payload.length) ?? replacedError());
     // The proposal started at `deadline - timeoutMs`.
     if (now !== undefined) this.seconds.add((now - proposal.deadline + this.#options.timeoutMs) / 1000);
     proposal.resolve(result as Result);

@@ -103,6 +103,13 @@ export interface LogNode<Result = unknown> extends ReplicatedLog<Result> {
   ready(options?: ReadyOptions): Promise<void>;
   /** See {@link ReplicatedLog.changeMembers}. */
   changeMembers(change: MembershipRequest, options?: ChangeMembersOptions): Promise<void>;
+  /** Resolves when a retry makes sense after the error `overloaded`. */
+  drained(options?: CallOptions): Promise<void>;
+  /**
+   * Stops the node gracefully: refuses new proposals, finishes the pending ones, and closes. Calls still pending after
+   * two election timeouts reject. A second call waits for the same stop; `close` cuts it short.
+   */
+  stop(): Promise<void>;
   /**
    * Returns the voters and learners as a source, for `Heartbeats`, `followEndpoints` and every other part that takes
    * members. It has the members in this node's log, whether or not they are up. The list is known once it includes this

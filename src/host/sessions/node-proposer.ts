@@ -1,5 +1,5 @@
 import { isQuorateError } from '../../core/errors.ts';
-import { NotLeaderError } from '../log/log-errors.ts';
+import { NotLeaderError, removedMemberError } from '../log/log-errors.ts';
 import type { Proposer } from './retrying-call.ts';
 
 /** The methods by which a proposer is recognized as a node of a log. */
@@ -12,15 +12,15 @@ interface NodeMethods<Result> {
 const REMEDY = 'this log does not forward commands, so open the session on a LeaderRoute';
 
 /**
- * Adapts a node of a log for a session; any other proposer is returned as it is. A follower forwards the commands if its
- * protocol can, which is safe because the log drops duplicates. Otherwise it refuses them, as a removed member does,
- * where a retry would wait until it leads.
+ * Adapts a node of a log for a session; any other proposer is returned as it is. A follower forwards the commands,
+ * which is safe because the log drops duplicates. A custom log or asynchronous primary-backup cannot forward, so its
+ * follower refuses them, as a removed member does, where a retry would wait until it leads.
  */
 export function forSession<Result>(proposer: Proposer<Result> & NodeMethods<Result>): Proposer<Result> {
   if (proposer.proposeAnywhere !== undefined) {
     const isFinal = (error: unknown): boolean => proposer.isRemoved === true && isQuorateError(error, 'not-leader');
     const propose: Proposer<Result>['propose'] = (command, options) =>
-      proposer.isRemoved === true ? Promise.reject(removedError()) : proposer.proposeAnywhere!(command, options);
+      proposer.isRemoved === true ? Promise.reject(removedMemberError()) : proposer.proposeAnywhere!(command, options);
     return { propose, isFinal };
   }
   if (proposer.changeMembers === undefined) return proposer;
@@ -31,11 +31,6 @@ export function forSession<Result>(proposer: Proposer<Result> & NodeMethods<Resu
     throw explained;
   };
   return { propose: (command, options) => proposer.propose(command, options).catch(explain), isFinal: namesLeader };
-}
-
-function removedError(): NotLeaderError {
-  const message = 'this member was removed from its cluster; open the session on another member, or on a LeaderRoute';
-  return Object.assign(new NotLeaderError(null), { message });
 }
 
 function namesLeader(error: unknown): error is NotLeaderError {

@@ -53,8 +53,7 @@ export interface Session<Result = unknown> extends AsyncDisposable {
    *
    * @throws SessionExpiredError with outcome `unknown` when the log has forgotten the session, and an earlier attempt at
    *   this command may have been applied; with outcome `failed` and a `cause` when the session cannot be opened again
-   * @throws NotLeaderError on a removed member, and on a follower of a log that does not forward commands, such as
-   *   Multi-Paxos
+   * @throws NotLeaderError on a removed member, and on a follower of a log that does not forward commands
    * @throws QuorateError with code `result-not-kept` when the command was applied, but its result is too large or
    *   cannot be encoded
    * @throws QuorateError with code `already-answered` and outcome `unknown` when another client uses the session; the
@@ -97,7 +96,7 @@ const CLOSE_TIMEOUT_MS = 1000;
 
 /**
  * Opens a session with a log whose state machine is wrapped by {@link withSessions}. Like a command, the request to
- * open is retried until the log answers. On a follower of Raft or Zab, the session forwards its commands to the leader.
+ * open is retried until the log answers. On a follower, the session forwards its commands to the leader.
  *
  * Not needed for commands that may be applied twice; see {@link plainCommand}. A session is not a lock, and does not
  * show that its client is alive.

@@ -4,6 +4,7 @@ import { systemSeed } from '../../core/system.ts';
 import type { Channel } from '../../core/transport.ts';
 import { JOIN_KEYS, type JoinOptions } from '../../host/cluster/open.ts';
 import { resolveSizeOption, maxPayloadBytes } from '../../host/driver/group.ts';
+import type { ForwardOptions } from '../../host/forwarding/options.ts';
 import type { SetByNode } from '../../host/log/log-machine-options.ts';
 import {
   LOG_NODE_KEYS,
@@ -19,7 +20,7 @@ import { resolveOptions, type MultiPaxosOptions, type ResolvedMultiPaxosOptions 
 
 /** Options of a {@link MultiPaxosNode}. */
 export interface MultiPaxosNodeOptions<Result = unknown, Machine = StateMachine<Result>>
-  extends Omit<MultiPaxosOptions, SetByNode>, LogNodeOptions<Result, Machine>, JoinOptions {
+  extends Omit<MultiPaxosOptions, SetByNode>, LogNodeOptions<Result, Machine>, JoinOptions, ForwardOptions {
   /**
    * How many entries before the snapshot are kept for members that lag slightly.
    * @defaultValue a tenth of `snapshotEveryEntries`
@@ -27,12 +28,14 @@ export interface MultiPaxosNodeOptions<Result = unknown, Machine = StateMachine<
   readonly trailingEntries?: number;
 }
 
-const OPTION_KEYS = `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${JOIN_KEYS} quorums maxAcceptBytes maxOpenBytes` as const;
+const OPTION_KEYS =
+  `${LOG_TUNING_KEYS} ${LOG_NODE_KEYS} ${JOIN_KEYS} quorums maxAcceptBytes maxOpenBytes forwardProposals` as const;
 
 /** {@link MultiPaxosNodeOptions} after validation, with the defaults filled in. */
 export interface ResolvedNodeOptions<Result> extends ResolvedLogNodeOptions<Result> {
   readonly paxos: ResolvedMultiPaxosOptions;
   readonly channel: Channel;
+  readonly forwardProposals: boolean;
 }
 
 /**
@@ -55,7 +58,12 @@ export function resolveNodeOptions<Result>(
   const channel = options.transport.channel(node.group, { codec: multiPaxosCodec(), hasFlowControl: true });
   const maxAcceptBytes = resolveSizeOption('maxAcceptBytes', options, paxos, maxPayloadBytes(channel));
   const { ordered } = channel.supports;
-  return { ...node, paxos: { ...paxos, maxAcceptBytes, ordered }, channel };
+  return {
+    ...node,
+    paxos: { ...paxos, maxAcceptBytes, ordered },
+    channel,
+    forwardProposals: options.forwardProposals ?? false,
+  };
 }
 
 type Quorums = ResolvedMultiPaxosOptions['quorums'];

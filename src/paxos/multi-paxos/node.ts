@@ -1,12 +1,16 @@
+import { ClosedError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
 import { trySend, type DropReason } from '../../core/transport.ts';
+import { Lifetime } from '../../core/waiting/index.ts';
 import { openInCluster } from '../../host/cluster/open.ts';
 import { payloadBytes } from '../../host/consensus/entry-size.ts';
 import { Emitter, type NodeEmitter } from '../../host/driver/emitter.ts';
 import { requireJournalOwner } from '../../host/driver/group.ts';
 import { idsOf, type Member } from '../../host/driver/members.ts';
 import { callListeners } from '../../host/driver/node-events.ts';
+import { Forwarder } from '../../host/forwarding/forwarder.ts';
 import { commitRoleOf } from '../../host/log/commit-notices.ts';
+import { finishAndClose } from '../../host/log/graceful-stop.ts';
 import { IdentityAnnouncer } from '../../host/log/identity-announcer.ts';
 import { divergedError } from '../../host/log/log-errors.ts';
 import { LogHost } from '../../host/log/log-host.ts';
@@ -35,6 +39,7 @@ import {
   takeCommitMarker,
 } from './divergence-checks.ts';
 import { entriesBytes, type LogEntry, type MultiPaxosRecord } from './entry.ts';
+import { hasAppliedRemoval, leaderViewOf } from './forwarding-view.ts';
 import { bootstrap, recover } from './journal.ts';
 import { MultiPaxosMachine } from './machine.ts';
 import { canReach } from './membership.ts';
@@ -69,9 +74,9 @@ type Host<Result> = LogHost<
 
 /**
  * One node of a replicated log on Multi-Paxos: runs a {@link MultiPaxosMachine} on a transport, a journal and a clock,
- * and drives a state machine. Made by {@link MultiPaxosNode.open}. Proposals and membership changes work on the leader;
- * other nodes refuse them with a {@link NotLeaderError} that names the leader. Reads work on every node that knows of a
- * leader.
+ * and drives a state machine. Made by {@link MultiPaxosNode.open}. With `forwardProposals`, any member takes any call,
+ * and waits through an election. Without it, a follower serves reads, and refuses proposals with a
+ * {@link NotLeaderError} that names the leader.
  *
  * A member that has lost an election starts its next one with a pre-vote, so it cannot hold up the others. Voters
  * ignore a candidate that is far behind.
@@ -82,6 +87,12 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   readonly #host: Host<Result>;
   readonly #transfers: CheckpointTransfers;
   readonly #announcer: IdentityAnnouncer;
+  readonly #forwarder: Forwarder<Result>;
+  /** Tracks a graceful stop. Once the node has closed, `driver.over` holds the reason. */
+  readonly #lifetime = new Lifetime('the node');
+  #isRemoved: boolean;
+  /** After a refusal as `overloaded`: the index at which half of the leader's backlog is applied. */
+  #drainedAtIndex = 0;
 
   /**
    * Recovers from the journal, restores the state machine, and starts the node. With an empty journal, a node listed in
@@ -119,13 +130,41 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       snapshotIndex: () => state.log.snapshotIndex,
       chunkSent: (to, data) => this.#host.problemWatch.links.dataSent(to, data),
     });
+    this.#isRemoved = hasAppliedRemoval(state, options.paxos.id, state.lastApplied);
+    let forwarder: Forwarder<Result> | undefined;
     try {
+      this.#forwarder = forwarder = this.#openForwarder();
       this.#host = this.#openHost(guard);
+      forwarder.bindTo(this);
     } catch (error) {
       this.#transfers.close();
+      forwarder?.close(error);
       throw error;
     }
     this.#host.attachToCluster();
+  }
+
+  #openForwarder(): Forwarder<Result> {
+    const { paxos } = this.#options;
+    const tuning = { ...paxos, maxInflightBytes: 0, maxUncommittedBytes: paxos.maxOpenBytes };
+    return new Forwarder(
+      { ...this.#options, tuning },
+      {
+        state: leaderViewOf(this.#state, paxos.id),
+        removal: this,
+        ballotOf: (entry: LogEntry) => entry.ballot,
+        log: () => this.#host.requireOpen(),
+        requireAccepting: () => {
+          this.#host.driver.requireOpen();
+          if (this.#lifetime.isStopping) throw new ClosedError('the node');
+        },
+        isFull: () => this.#isFull(),
+      },
+    );
+  }
+
+  #isFull(): boolean {
+    return this.#drainedAtIndex > 0 && this.#host.log.index < this.#drainedAtIndex;
   }
 
   /**
@@ -158,7 +197,11 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       dataOf: (message) => (message.type === 'accept' ? { bytes: entriesBytes(message.entries) } : null),
       startsTransfer: (message) => message.type === 'truncated',
       takeCommitMarker: () => takeCommitMarker(state),
-      applied: (entries) => recordApplied(state, entries),
+      applied: (entries) => {
+        recordApplied(state, entries);
+        this.#handleAdvanced();
+      },
+      overloaded: () => this.#handleOverloaded(),
       divergenceChecks: createDivergenceChecks(state),
       senders: createSenderChecks(state, guard),
       received: (from, message) => sampler.received(from, message),
@@ -173,7 +216,10 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       events: this,
       deliver: (output) => this.#deliver(output),
       dropped: (to, message, reason) => this.#handleDropped(to, message, reason),
-      ended: () => this.#transfers.close(),
+      ended: (reason) => {
+        this.#transfers.close();
+        this.#forwarder.close(reason);
+      },
     });
   }
 
@@ -188,36 +234,60 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
 
   /**
    * Replicates a command, and resolves with the result from this node's state machine. You may change the command's
-   * bytes after the call. Call it on the leader.
+   * bytes after the call. Call it on the leader, or on any member with `forwardProposals`, which also waits through an
+   * election.
    *
-   * @throws With outcome `failed` (not applied): `not-leader` (its `leader` names the leader, or is `null`),
-   * `overloaded` (`maxOpenBytes` is reached), `replaced` (a new leader put another command in its place), `too-large`,
-   * `invalid-option`, `closed`; and any error of the state machine's `checkCommand`
+   * @throws With outcome `failed` (not applied): `overloaded` (see {@link drained}), `timeout` while the proposal waited
+   * for a leader, `too-large`, `invalid-option`, `closed`; and any error from the state machine's `checkCommand`
+   * @throws With outcome `failed`, without `forwardProposals`: `not-leader` (its `leader` names the leader, or is `null`),
+   * `replaced` (a new leader put another command in its place).
+   * A removed member always refuses with `not-leader`
    * @throws With outcome `unknown` (may be applied): `timeout` (no decision within `callTimeoutMs`), `proposal-lost`
-   * (this node can no longer find out the outcome), `closed` and `node-failed` while the call waited
+   * (this node has lost track of it), `connection-lost` (to the leader), `closed` and `node-failed` while the call waited
    * @throws The signal's reason when the signal aborts; the command may still be applied
    */
-  async propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
-    checkCallOptions('propose', options, 'signal', this.#options.reporter);
-    return this.#host.requireOpen().propose(command, options);
+  propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
+    return this.#forwarder.propose(command, options, false);
+  }
+
+  /** Like {@link propose}, for sessions: a follower forwards the command even without `forwardProposals`. @internal */
+  proposeAnywhere(command: Uint8Array, options?: CallOptions): Promise<Result> {
+    return this.#forwarder.propose(command, options, true);
+  }
+
+  /** Whether this node knows that it was removed. @internal */
+  get isRemoved(): boolean {
+    return this.#isRemoved;
   }
 
   /**
    * Resolves once this node's state machine reflects every command acknowledged before the call. Works on every member.
+   * With `forwardProposals`, it waits through an election.
    *
-   * @throws Safe to retry: `not-leader` (no leader is known, or it has changed), `overloaded` (`maxPendingReads` is
-   * reached), `timeout`, `closed`, `node-failed`
+   * @throws Safe to retry: `not-leader` (no leader is known, or this member was removed), `overloaded` (`maxPendingReads`
+   * is reached), `timeout`, `closed`, `node-failed`
    * @throws The signal's reason when the signal aborts
    */
   async read(options?: CallOptions): Promise<void> {
     checkCallOptions('read', options, 'signal', this.#options.reporter);
-    return this.#host.requireOpen().reads.read(options);
+    await this.#forwarder.read(options);
   }
 
   /**
-   * Changes the members from any set to any other; call it on the leader, one change at a time. Start a new voter with
-   * an empty journal and without `members`. It gets the log as a learner, and votes once it has caught up. Proposals
-   * made during the change wait for a round trip or two.
+   * Resolves when a retry makes sense after the error `overloaded` from `propose` or `read`: the leader has applied half
+   * of its backlog, or has changed. Waiting callers are released a few at a time, in order. Other callers may use that
+   * capacity first, so retry in a loop.
+   */
+  async drained(options: CallOptions = {}): Promise<void> {
+    checkCallOptions('drained', options, 'signal', this.#options.reporter);
+    this.#host.driver.requireOpen();
+    await this.#forwarder.blockedCallers.wait(options);
+  }
+
+  /**
+   * Changes the members from any set to any other, one change at a time. Call it on the leader, or on any member with
+   * `forwardProposals`. A new server can also add itself, with the option `join`. A new voter gets the log as a learner,
+   * and votes once it has caught up. Proposals made during the change wait for a round trip or two.
    *
    * @throws With outcome `failed` (not started): `not-leader`, `change-in-progress`, `invalid-change` (the resulting
    * members are invalid), `invalid-option`, `closed`
@@ -252,6 +322,27 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
     return this.#host.snapshot();
   }
 
+  /**
+   * Stops the node gracefully: refuses new proposals, finishes the pending and the forwarded ones, and closes. A leader
+   * does not hand over, so the others elect a new one after an election timeout. Calls still pending after two election
+   * timeouts reject. A second call waits for the same stop; `close` cuts it short.
+   */
+  async stop(): Promise<void> {
+    return this.#lifetime.stop(() => this.#stop());
+  }
+
+  async #stop(): Promise<void> {
+    const host = this.#host;
+    if (host.driver.over !== null) return;
+    const { clock, paxos } = this.#options;
+    await finishAndClose(this, { clock, electionTimeoutMs: paxos.electionTimeoutMs }, async (signal) => {
+      // Proposals that are still on their way here must be refused, so that their senders wait for the next leader.
+      if (this.#state.leader === paxos.id && this.#state.peers.length > 0 && this.#forwarder.isForwardedTo)
+        await host.heartbeat();
+      while (host.log.proposals.open > 0 && host.driver.over === null && !signal.aborted) await host.heartbeat();
+    });
+  }
+
   /** Handles the error of a `failed` or `snapshotFailed` event that has no listener. @internal */
   unheard(error: unknown): void {
     this.#host.reportUnhandled(error);
@@ -263,7 +354,7 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
 
   /** Closes the node, for `await using`. */
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
+    await this.#lifetime.dispose(this);
   }
 
   #deliver(output: MultiPaxosOutput): void {
@@ -281,6 +372,21 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       default:
         return this.#host.deliver(output);
     }
+  }
+
+  #handleOverloaded(): void {
+    const { role, acceptedIndex } = this.#state;
+    const { index } = this.#host.log;
+    if (role === 'leader' && !this.#isFull()) this.#drainedAtIndex = Math.ceil((index + acceptedIndex) / 2);
+    this.#forwarder.blockedCallers.refused();
+  }
+
+  /** Called when entries were applied, or a snapshot was installed. */
+  #handleAdvanced(): void {
+    const wasRemoved = this.#isRemoved;
+    this.#isRemoved = hasAppliedRemoval(this.#state, this.#options.paxos.id, this.#host.log.index);
+    if (this.#isRemoved && !wasRemoved) this.#forwarder.removed();
+    this.#forwarder.blockedCallers.drained();
   }
 
   /** Reads a vote from the journal and passes its entry to `onEntry`, unless the node has closed (`driver.over`). */
@@ -337,7 +443,9 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
       ({ index, membership, history }) => {
         this.#host.install(index, () => {
           this.#state.history = history;
+          this.#forwarder.installed(index);
           driver.command({ type: 'installed', index, membership });
+          this.#handleAdvanced();
         });
       },
       (error: unknown) => {
@@ -348,6 +456,8 @@ export class MultiPaxosNode<Result = unknown> extends Emitter<MultiPaxosNodeEven
   }
 
   #emitRole({ role, ballot, leader }: MultiPaxosOutput & { type: 'role' }): void {
+    this.#drainedAtIndex = 0;
+    this.#forwarder.roleChanged(role === 'leader' ? ballot?.round : undefined);
     callListeners(() => this.emit('role', { role, ballot, leader }));
     if (this.#host.updateLeader(leader)) callListeners(() => this.emit('leader', leader));
   }

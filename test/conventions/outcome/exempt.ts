@@ -12,7 +12,8 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     GrpcClient.ready HalfMessages.failing HalfMessages.status Job.children Jobs.queues Journal.read
     Journal.readCheckpoint KubernetesEndpoints.next LeaderLogNode.drained LeaderLogNode.read LeaderLogNode.ready
     LeaseElection.leader LeaseMutex.holder MemberRegistry.list MemoryJournal.read MemoryJournal.readCheckpoint
-    MemoryProjection.untilCaughtUp MemoryProjection.waitFor MergeReplica.ready MultiPaxosNode.read
+    MemoryProjection.untilCaughtUp MemoryProjection.waitFor MergeReplica.ready MultiPaxosNode.drained
+    MultiPaxosNode.read
     MultiPaxosNode.ready Mutex.holder Notifications.about Notifications.failing Notifications.status
     Outbox.failing Outbox.status PartChecks.ready PaxosNode.learn PaxosNode.ready
     PortTransport.connected PrimaryBackupNode.ready Projection.current Projection.status
@@ -42,7 +43,8 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     HeldLocks.release Inspection.close JobEngine.close Jobs.close Journal.close JournalBackup.close
     KubernetesClient.close KubernetesEndpoints.close KubernetesEndpoints.return LeaderLogNode.close LeaderLogNode.stop
     LeakyQueue.close LeaseElection.close LeaseElection.resign Membership.close Membership.leave MemoryJournal.close
-    MemoryProjection.close MergeReplica.close MultiPaxosNode.close OpenInspection.close PaxosNode.close PaxosNode.stop
+    MemoryProjection.close MergeReplica.close MultiPaxosNode.close MultiPaxosNode.stop
+    OpenInspection.close PaxosNode.close PaxosNode.stop
     PrimaryBackupNode.stop Projector.close QueryWatch.return RabbitMqConsumer.close RabbitMqTarget.close
     RegisterNode.close RegisterNode.stop Registration.close Registration.deregister Relay.close Replica.close
     Replica.stop ReplicaRouter.close RequestScheduler.close Requests.close ReverseProxy.close ReverseProxy.drain

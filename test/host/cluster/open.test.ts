@@ -153,7 +153,7 @@ describe.each(PROTOCOLS)('%s', (_, open) => {
     });
   });
 
-  describe.skipIf(_ === 'Multi-Paxos')('`changeMembers` with `forwardProposals`', () => {
+  describe('`changeMembers` with `forwardProposals`', () => {
     it('works on a follower', async () => {
       const { cluster, leader, follower } = await running({ forwardProposals: true });
       await cluster.settled(cluster.get(follower).node.changeMembers({ type: 'remove', member: leader.id }));

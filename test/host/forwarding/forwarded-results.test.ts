@@ -16,7 +16,7 @@ const nextTask = () => new Promise(setImmediate);
 function follower(...commands: number[]) {
   const requests: { resolve(reply: unknown): void; reject(error: unknown): void; onReceipt: OnReceipt }[] = [];
   const outcomes: unknown[] = [];
-  const log = { index: 0, checkCommand() {}, onResults(_entries: unknown[], _results: unknown[]) {} };
+  const log = { index: 0, checkSize() {}, onResults(_entries: unknown[], _results: unknown[]) {} };
   const forwarding = {
     propose: ({ onReceipt }: { onReceipt: OnReceipt }) =>
       new Promise((resolve, reject) => requests.push({ resolve, reject, onReceipt })),
@@ -39,7 +39,7 @@ function follower(...commands: number[]) {
   function propose(command: number, callOptions?: CallOptions): void {
     const request = outcomes.push('pending') - 1;
     void proposals
-      .propose(Uint8Array.of(command), callOptions)
+      .propose(Uint8Array.of(command), callOptions, { followsLeader: false })
       .catch(({ code }: QuorateError) => code)
       .then((outcome) => (outcomes[request] = outcome));
   }

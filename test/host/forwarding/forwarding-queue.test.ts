@@ -44,7 +44,14 @@ function follower(maxUncommittedBytes = 1000) {
   );
   function propose(command = LARGE): { error?: unknown } {
     const result: { error?: unknown } = {};
-    const reply = queue.propose({ command, options: undefined, onReceipt() {}, onLeading() {} });
+    const reply = queue.propose({
+      command,
+      options: undefined,
+      followsLeader: false,
+      onSend() {},
+      onReceipt() {},
+      onLeading() {},
+    });
     reply.catch((error: unknown) => (result.error = error));
     return result;
   }

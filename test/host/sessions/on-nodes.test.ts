@@ -122,7 +122,7 @@ it.each([
   },
 );
 
-it.each(['Raft', 'Zab'] as const)('a session on a removed member of %s is refused', async (protocol) => {
+it.each(['Raft', 'Zab', 'Multi-Paxos'] as const)('a session on a removed member of %s is refused', async (protocol) => {
   const { time, clock, leader, followers } = await start(protocol);
   const { id, node } = followers[0]!;
   const session = await time.settled(openSession(node, { clock }));
@@ -134,8 +134,9 @@ it.each(['Raft', 'Zab'] as const)('a session on a removed member of %s is refuse
   });
 });
 
-it('a session on a follower of Multi-Paxos is refused at once, with the remedy', async () => {
+it('a session on a follower of a log that cannot forward is refused at once, with the remedy', async () => {
   const { clock, followers } = await start('Multi-Paxos');
+  Object.assign(followers[0]!.node, { proposeAnywhere: undefined });
   await expect(openSession(followers[0]!.node, { clock })).rejects.toMatchObject({
     code: 'not-leader',
     outcome: 'failed',

@@ -54,7 +54,8 @@ export const NODES = [subject(['Raft', 'Multi-Paxos']), subject(['Zab']), subjec
 /** The bare machines, in the host of the guide `hosting-a-core.md`. */
 export const CORES = [subject(['Raft core', 'Multi-Paxos core'])];
 
-/** Multi-Paxos does not forward proposals. */
-export const FORWARDING = (['Raft', 'Zab', 'primary-backup'] as const).map((name) => subject([name], 'followers'));
+export const FORWARDING = (['Raft', 'Multi-Paxos', 'Zab', 'primary-backup'] as const).map((name) =>
+  subject([name], 'followers'),
+);
 
 export const SUBJECTS = [...NODES, ...CORES, ...FORWARDING];

@@ -2,15 +2,13 @@ import { ClosedError, isQuorateError } from '../../../core/errors.ts';
 import { inMicrotask } from '../../../core/microtask.ts';
 import type { NodeId } from '../../../core/node-id.ts';
 import type { DropReason } from '../../../core/transport.ts';
-import { checkSignal, watchTimeout, holdProcessUntil, Lifetime } from '../../../core/waiting/index.ts';
+import { checkSignal, holdProcessUntil, Lifetime } from '../../../core/waiting/index.ts';
 import { snapshotConflicts, extendHistory, type TermHistory } from '../../../host/consensus/history.ts';
 import type { Position } from '../../../host/consensus/joining.ts';
 import { Emitter, type NodeEmitter } from '../../../host/driver/emitter.ts';
 import { callListeners } from '../../../host/driver/node-events.ts';
-import { BlockedCallers } from '../../../host/forwarding/blocked-callers.ts';
-import { openForwardedProposals, type ForwardedProposals } from '../../../host/forwarding/forwarded-proposals.ts';
-import { Forwarding, type ForwardingHost } from '../../../host/forwarding/forwarding.ts';
-import { establishedLeader, Succession } from '../../../host/forwarding/succession.ts';
+import { Forwarder } from '../../../host/forwarding/forwarder.ts';
+import { finishAndClose } from '../../../host/log/graceful-stop.ts';
 import { IdentityAnnouncer } from '../../../host/log/identity-announcer.ts';
 import { silentSuccessorError, divergedError } from '../../../host/log/log-errors.ts';
 import { LogHost } from '../../../host/log/log-host.ts';
@@ -18,7 +16,6 @@ import type { ProtocolMembers } from '../../../host/log/member-changes.ts';
 import type { LogEndpointsOptions } from '../../../host/log/member-sources.ts';
 import type { MembershipManager } from '../../../host/log/membership-manager.ts';
 import type { ProtocolDiagnostics } from '../../../host/log/problems.ts';
-import type { OnAppended } from '../../../host/log/proposals.ts';
 import type { ReadyOptions } from '../../../host/log/ready.ts';
 import type {
   ChangeMembersOptions,
@@ -89,16 +86,11 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   #incomingHistory: TermHistory | undefined;
   /** The messages that the transport has dropped in this tick, at most one per member. */
   readonly #drops = new Map<NodeId, 'unreachable' | 'snapshotFailed'>();
-  readonly #forwarding: Forwarding;
-  /** Created when this node first forwards a proposal. */
-  #forwardedProposals: ForwardedProposals<Result> | undefined;
+  readonly #forwarder: Forwarder<Result>;
   readonly #announcer: IdentityAnnouncer;
   readonly #leaderships: LeadershipManager<Result>;
   readonly #diagnostics: ProtocolMembers['diagnostics'];
-  /** The callers that were refused as `overloaded`, by this server or by the leader that it forwards to. */
-  readonly #blockedCallers: BlockedCallers;
   readonly #removalWatch: RemovalWatch;
-  readonly #succession: Succession;
   /** Tracks a graceful stop. Once the node has closed, `driver.over` holds the reason. */
   readonly #lifetime = new Lifetime('the node');
 
@@ -112,30 +104,30 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       ...diagnosticsOf(options.tuning.id, state, options.clock.now() - silentMs),
       ...protocol.diagnostics?.(),
     });
-    this.#succession = new Succession(options, state);
     this.#leaderships = this.#openLeaderships();
     this.#removalWatch = new RemovalWatch(options.tuning.id, state, () => {
-      this.#forwardedProposals?.overtaken(Infinity);
+      this.#forwarder.removed();
       callListeners(() => this.#events.emit('removed'));
     });
     const { voters } = currentConfiguration(state);
     this.#announcer = new IdentityAnnouncer({ id: options.tuning.id, channel: options.channel, state, voters });
-    this.#blockedCallers = new BlockedCallers({
-      clock: options.clock,
-      isFull: () => state.refusedBytes > 0 || this.#forwarding.isOverloaded(state.leader),
+    this.#snapshotReader = new CheckpointReader(options.journal, options.group);
+    this.#forwarder = new Forwarder(options, {
+      state,
+      removal: this.#removalWatch,
+      log: () => this.#host.requireOpen(),
+      requireAccepting: () => {
+        this.#requireAccepting();
+        this.#leaderships.requireNoTenure();
+      },
+      isFull: () => state.refusedBytes > 0,
       drained: () => callListeners(() => this.#events.emit('drained')),
     });
-    this.#snapshotReader = new CheckpointReader(options.journal, options.group);
-    const forwarded: ForwardingHost = {
-      propose: (payload, input, onAppended) => this.#proposeLocally(payload, input, onAppended),
-      drained: (input) => this.drained({ signal: input.signal }),
-    };
-    this.#forwarding = new Forwarding(options, this.#blockedCallers, forwarded);
     try {
       this.#host = this.#openHost(protocol);
-      this.#forwarding.bindTo(this);
+      this.#forwarder.bindTo(this);
     } catch (error) {
-      this.#forwarding.close();
+      this.#forwarder.close(error);
       throw error;
     }
     this.#host.attachToCluster();
@@ -155,7 +147,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
       deliver: (output) => this.#deliver(output),
       dropped: (to, message, reason) => this.#handleDropped(to, message, reason),
       overloaded: () => {
-        this.#blockedCallers.refused();
+        this.#forwarder.blockedCallers.refused();
         this.#leaderships.overloaded();
       },
       applied: (entries) => this.#handleApplied(entries),
@@ -219,18 +211,19 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   /**
    * Replicates a command, and resolves with the result from this node's state machine. Later changes to the bytes have
-   * no effect. Call it on the leader, or on any member with `forwardProposals`.
+   * no effect. Call it on the leader, or on any member with `forwardProposals`, which also waits through an election.
    *
-   * @throws With outcome `failed` (not applied): `not-leader` (its `leader` names the leader, or is `null`),
-   * `overloaded` (see {@link drained}), `transferring` (leadership is being transferred), `replaced` (a new leader put
-   * another command in its place), `too-large`, `invalid-option`, `closed`; and any error from the state machine's
-   * `checkCommand`
+   * @throws With outcome `failed` (not applied): `overloaded` (see {@link drained}), `timeout` while the proposal waited
+   * for a leader, `too-large`, `invalid-option`, `closed`; and any error from the state machine's `checkCommand`
+   * @throws With outcome `failed`, without `forwardProposals`: `not-leader` (its `leader` names the leader, or is `null`),
+   * `transferring` (leadership is being transferred), `replaced` (a new leader put another command in its place).
+   * A removed member always refuses with `not-leader`
    * @throws With outcome `unknown` (may be applied): `timeout` (no decision within `callTimeoutMs`), `proposal-lost`
-   * (this node has lost track of it), `closed` and `node-failed` while the call waited
+   * (this node has lost track of it), `connection-lost` (to the leader), `closed` and `node-failed` while the call waited
    * @throws The signal's reason: the command may still be applied
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Result> {
-    return this.#propose(command, options, false);
+    return this.#forwarder.propose(command, options, false);
   }
 
   /**
@@ -240,7 +233,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
    * @internal
    */
   proposeAnywhere(command: Uint8Array, options?: CallOptions): Promise<Result> {
-    return this.#propose(command, options, true);
+    return this.#forwarder.propose(command, options, true);
   }
 
   /** Whether this node knows that it was removed. @internal */
@@ -248,55 +241,17 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
     return this.#removalWatch.isRemoved;
   }
 
-  async #propose(command: Uint8Array, options: CallOptions | undefined, isOfSession: boolean): Promise<Result> {
-    const forwards = isOfSession || this.#options.forwardProposals;
-    checkCallOptions('propose', options, 'signal', this.#options.reporter);
-    this.#requireAccepting();
-    this.#leaderships.requireNoTenure();
-    // Awaited, since an async function that returns a promise takes three more turns of the microtask queue.
-    if (!forwards || !this.#mustForward()) return await this.#host.log.propose(command, options);
-    this.#forwardedProposals ??= openForwardedProposals(
-      this.#options,
-      this.#forwarding,
-      this.#host.log,
-      (copy, callOptions) => this.#proposeLocally(copy, callOptions),
-      { state: this.#state, removal: this.#removalWatch },
-    );
-    return await this.#host.log.proposals.countForwarded(
-      this.#forwardedProposals.propose(command, options, !isOfSession),
-    );
-  }
-
-  #mustForward(): boolean {
-    const { id } = this.#options.tuning;
-    const leader = establishedLeader(this.#state, id);
-    if (leader === null) return this.#succession.isUnderWay;
-    return leader !== id || this.#forwardedProposals?.queue.isHolding === true;
-  }
-
-  async #proposeLocally(command: Uint8Array, options?: CallOptions, onAppended?: OnAppended): Promise<Result> {
-    this.#requireAccepting();
-    this.#leaderships.requireNoTenure();
-    return this.#host.log.propose(command, options, onAppended);
-  }
-
   /**
    * Resolves once this node's state machine reflects every command acknowledged before the call. Works on every member.
+   * With `forwardProposals`, it waits through an election.
    *
-   * @throws Safe to retry: `not-leader` (no leader is known, and no handover is under way), `overloaded` (`maxPendingReads` is
-   * reached), `timeout`, `closed`, `node-failed`
+   * @throws Safe to retry: `not-leader` (no leader is known, or this member was removed), `overloaded` (`maxPendingReads`
+   * is reached), `timeout`, `closed`, `node-failed`
    * @throws The signal's reason
    */
   async read(options?: CallOptions): Promise<void> {
     checkCallOptions('read', options, 'signal', this.#options.reporter);
-    for (;;) {
-      try {
-        return await this.#host.requireOpen().reads.read(options);
-      } catch (error) {
-        if (!isQuorateError(error, 'not-leader') || !(await this.#succession.awaitSuccessor(options?.signal)))
-          throw error;
-      }
-    }
+    await this.#forwarder.read(options);
   }
 
   /**
@@ -324,12 +279,12 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   async drained(options: CallOptions = {}): Promise<void> {
     checkCallOptions('drained', options, 'signal', this.#options.reporter);
     this.#host.driver.requireOpen();
-    await this.#blockedCallers.wait(options);
+    await this.#forwarder.blockedCallers.wait(options);
   }
 
   /**
-   * Changes the members; call it on the leader, one change at a time. Start a new voter with an empty journal and
-   * without `members`. It gets the log as a learner, and votes once it has caught up: that is, once a round of
+   * Changes the members, one change at a time. Call it on the leader, or on any member with `forwardProposals`. A new
+   * server can also add itself, with the option `join`. A new voter gets the log as a learner, and votes once a round of
    * replication takes less than an election timeout. Changing one voter takes one step; more need joint consensus.
    *
    * @throws With outcome `failed` (not started): `not-leader`, `change-in-progress`, `transferring`, `invalid-change`
@@ -421,27 +376,21 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   async #stop(): Promise<void> {
     if (this.#host.driver.over !== null) return;
     const { clock, tuning } = this.#options;
-    const deadline = new AbortController();
-    const giveUp = (): void => deadline.abort();
-    const cancel = watchTimeout({ clock, timeoutMs: 2 * tuning.electionTimeoutMs }, giveUp, giveUp);
-    try {
-      await Promise.resolve(); // lets the proposals of this tick reach the machine first
-      const forwarded = this.#forwardedProposals?.finish(deadline.signal);
+    await finishAndClose(this, { clock, electionTimeoutMs: tuning.electionTimeoutMs }, async (signal) => {
+      const forwarded = this.#forwarder.finish(signal);
       // A follower waits for its forwarded proposals now. A leader transfers leadership first, because its proposals
       // were forwarded to the previous leader, which may never reply, and all writes would be blocked during that wait.
       if (forwarded !== undefined && this.#state.role !== 'leader') await forwarded;
       if (this.#state.role === 'leader') {
-        await this.#handOver(deadline.signal);
+        await this.#handOver(signal);
         // Proposals that are still on their way here must be refused, so that their senders try the new leader.
-        const isForwardedTo = this.#options.forwardProposals || this.#forwarding.hasServed;
-        if (isForwardedTo && this.#state.leader !== tuning.id) await this.#host.heartbeat();
+        if (this.#forwarder.isForwardedTo && this.#state.leader !== tuning.id) await this.#host.heartbeat();
       }
-      await this.leaving?.(deadline.signal);
-      if (forwarded !== undefined) await forwarded;
-    } finally {
-      cancel();
-      await this.close();
-    }
+      await this.leaving?.(signal);
+      // The former leader's own proposals may have been refused during the transfer, and gone to its successor.
+      const remaining = this.#forwarder.finish(signal);
+      if (remaining !== undefined) await remaining;
+    });
   }
 
   /**
@@ -502,11 +451,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
 
   #handleClosed(reason: Error): void {
     this.#abandonSnapshot();
-    this.#blockedCallers.close(reason);
-    this.#forwarding.close();
-    this.#forwardedProposals?.close(reason);
+    this.#forwarder.close(reason);
     this.#leaderships.close(reason);
-    this.#succession.close();
   }
 
   #deliver(output: LeaderLogOutput): void {
@@ -518,12 +464,12 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
         this.#host.divergenceDetector.keep(memberIdsIn(output.configuration));
         return this.#pruneAddresses(this.#state.configurations); // Log truncation may have rolled back a configuration, so forget its members.
       case 'drained':
-        return this.#blockedCallers.drained();
+        return this.#forwarder.blockedCallers.drained();
       case 'transferred':
         return this.#host.log.requests.resolve(output.id, output.leader);
       case 'readable':
         this.#host.deliver(output);
-        return this.#blockedCallers.drained();
+        return this.#forwarder.blockedCallers.drained();
       case 'role':
         return this.#emitRole(output);
       case 'checkpoint':
@@ -633,11 +579,8 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   #emitRole({ role, term, leader }: LeaderLogOutput & { type: 'role' }): void {
-    this.#blockedCallers.drained(); // an overload of an earlier term no longer applies
-    if (role === 'leader') this.#forwarding.duplicates.leads(term);
     this.#leaderships.roleChanged();
-    this.#succession.update();
-    this.#forwardedProposals?.queue.sendWaiting();
+    this.#forwarder.roleChanged(role === 'leader' ? term : undefined);
     callListeners(() => this.#events.emit('role', { role, term, leader }));
     if (this.#host.updateLeader(leader)) callListeners(() => this.#events.emit('leader', leader, term));
   }
@@ -645,7 +588,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   #handleApplied(entries: readonly Entry[]): void {
     for (const { type, index, data } of entries) if (type === 'configuration') this.#membersApplied(index, data);
     this.advanced?.(entries.at(-1)!);
-    this.#blockedCallers.drained();
+    this.#forwarder.blockedCallers.drained();
   }
 
   #membersApplied(index: number, configuration: Configuration): void {
@@ -662,7 +605,7 @@ export abstract class LeaderLogNode<Result, Role extends string, Events extends 
   }
 
   #handleInstalled(index: number, configuration: Configuration): void {
-    this.#forwardedProposals?.overtaken(index);
+    this.#forwarder.installed(index);
     this.advanced?.({ term: this.#state.install!.term, index });
     this.#host.driver.command({ type: 'installed', index });
     this.#host.addresses.add(membersIn(configuration));

@@ -3,6 +3,7 @@ import { systemSeed } from '../../../core/system.ts';
 import type { Channel } from '../../../core/transport.ts';
 import type { ProtocolName } from '../../../host/consensus/protocol-names.ts';
 import { groupChannelName, resolveSizeOption, maxPayloadBytes } from '../../../host/driver/group.ts';
+import type { ForwardOptions } from '../../../host/forwarding/options.ts';
 import {
   resolveLogNodeOptions,
   type LogNodeOptions,
@@ -14,29 +15,13 @@ import type { LeaderLogOptions, ResolvedLeaderLogOptions } from '../options.ts';
 import { resolveFailback, type FailbackOptions } from './failback.ts';
 
 /** The options that the nodes of Raft, Zab and primary-backup share, besides those of their machines. */
-export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<Result>> extends LogNodeOptions<
-  Result,
-  Machine
-> {
+export interface LeaderLogNodeOptions<Result = unknown, Machine = StateMachine<Result>>
+  extends LogNodeOptions<Result, Machine>, ForwardOptions {
   /**
    * How many entries before the snapshot are kept for followers that lag slightly.
    * @defaultValue a tenth of `snapshotEveryEntries`
    */
   readonly trailingEntries?: number;
-  /**
-   * Whether `propose` on this node forwards to the leader while this node is a follower. Without forwarding, it
-   * refuses a proposal at once and names the leader. With forwarding, more proposals end with outcome `unknown`. A
-   * forwarded proposal resolves once the follower has applied it, with the result from its own state machine. Once the
-   * leader has confirmed the commit, the call times out only if the follower has no leader for six times
-   * `callTimeoutMs`. If the follower receives the command inside a snapshot, or is removed, the call resolves with the
-   * leader's result. That needs plain data of up to 1 KiB; otherwise the call rejects with `proposal-lost`.
-   *
-   * A follower sends only as much as its link to the leader can carry. Further proposals wait in order. One rejects with
-   * `timeout` and the outcome `failed` once too little of its `callTimeoutMs` is left for a commit. While the leader
-   * hands over, proposals wait for its successor. A proposal that the transport loses is not sent again, and times out.
-   * @defaultValue `false`: callers learn the leader and then call it directly
-   */
-  readonly forwardProposals?: boolean;
   /**
    * Names a preferred leader. Any other leader transfers leadership to it, once it has caught up and stayed healthy
    * for `afterMs`. Must be the same on all members. A failed transfer is reported, and tried again after at least 30
