@@ -48,6 +48,9 @@ export class Forwarder<Result> {
       propose: (command, callOptions, onAppended) => this.#proposeLocally(command, callOptions, onAppended),
       drained: ({ signal }) => this.blockedCallers.wait({ signal }),
     });
+    this.#forwarding.onPeerUp((id) => {
+      if (id === node.state.leader) this.#forwarding.leaderReconnectedAt = options.clock.now();
+    });
   }
 
   /** Restricts forwarding to members of the same cluster as `node`. */

@@ -160,7 +160,9 @@ export class ForwardingQueue {
   }
 
   #isPaused(link: Link): boolean {
-    return this.#awaitsFormerLeader() || this.#clock.now() < link.pausedUntil;
+    if (this.#awaitsFormerLeader() || this.#clock.now() < link.pausedUntil) return true;
+    // A leader that has reconnected may have restarted. It would then take each proposal for a possible duplicate.
+    return link.leader !== this.#options.tuning.id && this.#state.leaderContact < this.#forwarding.leaderReconnectedAt;
   }
 
   get #first(): WaitingProposal | undefined {

@@ -9,7 +9,7 @@ import { NotLeaderError } from '../log/log-errors.ts';
 import type { OnAppended } from '../log/proposals.ts';
 import { throwForRemoteCaller } from '../log/state-machine.ts';
 import type { CallOptions } from '../requests/call-options.ts';
-import { ChannelRequests, RequestError, type RequestOptions, type Requests } from '../requests/request.ts';
+import { ChannelRequests, RequestError, type RequestOptions } from '../requests/request.ts';
 import type { RequestContext } from '../requests/serve.ts';
 import type { BlockedCallers } from './blocked-callers.ts';
 import { DuplicateFilter } from './duplicate-filter.ts';
@@ -55,9 +55,11 @@ export class Forwarding {
   readonly duplicates = new DuplicateFilter();
   /** Whether another server has ever forwarded a proposal to this server. */
   hasServed = false;
+  /** When the connection to the leader of that time was last opened again. */
+  leaderReconnectedAt = -Infinity;
   onClose: (() => void) | undefined;
   readonly #host: ForwardingHost;
-  readonly #requests: Requests;
+  readonly #requests: ChannelRequests;
   readonly #timeoutMs: number;
   readonly #channel: AnswerChannel;
   /** The callbacks of the requests that wait for a receipt, by ticket. */
@@ -120,6 +122,11 @@ export class Forwarding {
     if (this.#longPolls === MAX_LONG_POLLS) return;
     this.#longPolls++;
     await this.#host.drained(context).finally(() => this.#longPolls--);
+  }
+
+  /** Adds a listener for each peer that connects. */
+  onPeerUp(listener: (id: NodeId) => void): void {
+    this.#requests.onPeerUp.add(listener);
   }
 
   /** Restricts forwarding to members of the same cluster as `node`. */

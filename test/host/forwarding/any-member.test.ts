@@ -10,6 +10,7 @@ type Options = RaftNodeOptions<string>;
 type OpenNode = Open<LogNode<string>, Options>;
 
 const CHANNEL = 'log/forward';
+const LOG_CHANNELS = ['log', 'log/zab'];
 const OPTIONS = { group: 'log', forwardProposals: true, callTimeoutMs: 2000 };
 const multiPaxos: OpenNode = (options) => MultiPaxosNode.open(options);
 
@@ -46,6 +47,16 @@ describe.each<[string, OpenNode, string]>([
     },
   );
 
+  it('keeps proposals from a leader that has restarted until it is elected again', async () => {
+    const { cluster, leader, node } = await start(open);
+    await cluster.stop(leader.id);
+    const early = node.propose(line('x'));
+    await cluster.run(5);
+    await cluster.start(leader.id);
+    await cluster.run(5);
+    expect(await cluster.settled(Promise.all([early, node.propose(line('y'))]))).toEqual(['1: x', '2: y']);
+  });
+
   it('sends the proposal of a deposed leader to its successor once it is replaced', async () => {
     const { cluster, leader, node } = await start(open);
     cluster.isolate(leader.id);
@@ -60,8 +71,7 @@ describe.each<[string, OpenNode, string]>([
 
   it('sends a forwarded proposal to the next leader once it is replaced', async () => {
     const { cluster, leader, node, otherId } = await start(open);
-    intercept(leader.transport, 'log', () => null);
-    intercept(leader.transport, 'log/zab', () => null);
+    for (const name of LOG_CHANNELS) intercept(leader.transport, name, () => null);
     const proposal = node.propose(line('x'));
     await cluster.run(5);
     cluster.isolate(leader.id);
@@ -152,12 +162,13 @@ describe.each<[string, OpenNode, string]>([
       const cluster = await startLogCluster(open, { ...OPTIONS, callTimeoutMs: 600, snapshotEveryEntries: 60 });
       let isFaulty = true;
       function disturb(id: NodeId): void {
-        for (const name of [CHANNEL, 'log', 'log/zab'])
+        for (const name of [CHANNEL, ...LOG_CHANNELS])
           intercept(cluster.get(id).transport, name, (_to, _message, send) => {
             const chance = isFaulty ? random() : 1;
             if (chance < 0.03) return null;
-            if (chance < 0.15 && name === CHANNEL) cluster.clock.after(400 * random(), send);
-            return send();
+            const drop = send();
+            if (drop === null && chance < 0.15 && name === CHANNEL) cluster.clock.after(400 * random(), send);
+            return drop;
           });
       }
       cluster.ids.forEach(disturb);
@@ -180,6 +191,7 @@ describe.each<[string, OpenNode, string]>([
       isFaulty = false;
       cluster.ids.forEach((id) => cluster.rejoin(id));
       await cluster.until('all outcomes', () => outcomes.size === 400);
+      await cluster.run(1000);
       await cluster.settled(cluster.get('a').node.propose(line('last')));
       const { lines } = cluster.get('a').notebook;
       expect(new Set(lines).size).toBe(lines.length);

@@ -246,8 +246,8 @@ describe('a forwarded proposal that the leader has appended', () => {
 
   it.each([
     ['resolves if the next leader commits it', true, 1, '1: x'],
-    ['is replaced if the next leader lacks it', false, 1, 'replaced failed'],
-    ['is replaced even if the next leader never reaches its index', false, 3, 'replaced failed'],
+    ['is sent again if the next leader lacks it', false, 1, '1: x'],
+    ['is sent again even if the next leader has not reached its index', false, 3, '3: x'],
   ])('%s', async (_, isReplicated, count, outcome) => {
     const { cluster, leader, propose } = await start();
     if (!isReplicated) intercept(leader.transport, 'raft', () => null);

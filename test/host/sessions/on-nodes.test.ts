@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { NodeId } from '../../../src/entries/core.ts';
-import { openRequests, type ReplicatedLog } from '../../../src/entries/host.ts';
+import { openRequests, type LogNode } from '../../../src/entries/host.ts';
 import {
   LeaderRoute,
   openSession,
@@ -46,7 +46,7 @@ async function start(protocol: keyof typeof NODES, { hasFirstCommand = true, lim
       onError() {},
       ...limits,
     };
-    const node: ReplicatedLog<SessionAnswer<number>> & { stop?(): Promise<void> } = await NODES[protocol].open(options);
+    const node: LogNode<SessionAnswer<number>> = await NODES[protocol].open(options);
     onTestFinished(() => time.settled(node.close()));
     serveClients(openRequests(transport.channel('clients'), { clock, onError() {} }), node);
     return { id, node, transport, stateMachine, applied };
@@ -65,6 +65,7 @@ describe.each([
   ['Raft', 'a follower', 0],
   ['Raft', 'the other follower', 1],
   ['Zab', 'a follower', 0],
+  ['Multi-Paxos', 'a follower', 0],
   ['Raft', 'a route', null],
   ['Multi-Paxos', 'a route', null],
 ] as const)('on %s, concurrent commands of a session on %s all succeed in order', (protocol, _, position) => {
@@ -74,8 +75,7 @@ describe.each([
     const calls: Promise<unknown>[] = [];
     for (const number of NUMBERS) {
       calls.push(session.propose(Uint8Array.of(number)));
-      if (number === 50)
-        calls.push(fault === 'crash' ? leader.transport.close() : (leader.node.stop?.() ?? leader.node.close()));
+      if (number === 50) calls.push(fault === 'crash' ? leader.transport.close() : leader.node.stop());
       await clock.run(number < 70 ? 1 : 50);
     }
     await time.settled(Promise.all(calls));
