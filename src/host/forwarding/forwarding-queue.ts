@@ -20,6 +20,9 @@ const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 /** Waiting proposals are held back while a commit takes more than this share of `callTimeoutMs`. */
 const MAX_COMMIT_DELAY_SHARE = 0.25;
 
+/** A leader that misses this many heartbeats may be cut off. A proposal sent to it could not go to the next leader. */
+const MISSED_HEARTBEATS = 3;
+
 /** The arguments of a call of `propose`. */
 export interface ForwardedCall {
   readonly command: Uint8Array;
@@ -44,10 +47,10 @@ interface Link {
   readonly leader: NodeId;
   readonly term: number;
   readonly window: ForwardingWindow;
-  /** Whether the leader has sent a receipt. Until then, probes show how fast the link is. */
-  sendsReceipts: boolean;
   /** Nothing is sent before this time, because the leader is unreachable, or has refused a proposal during a handover. */
   pausedUntil: number;
+  /** When the leader's last receipt arrived. Until the first, probes show how fast the link is. */
+  receiptAt: number;
   /** The index in the leader's last reply. */
   repliedIndex: number;
   /** The receipts of the waiting period whose entries may not be committed yet, oldest first. */
@@ -144,8 +147,8 @@ export class ForwardingQueue {
       leader,
       term,
       window,
-      sendsReceipts: false,
       pausedUntil: -Infinity,
+      receiptAt: -Infinity,
       repliedIndex: 0,
       uncommitted: [],
     });
@@ -160,9 +163,14 @@ export class ForwardingQueue {
   }
 
   #isPaused(link: Link): boolean {
-    if (this.#awaitsFormerLeader() || this.#clock.now() < link.pausedUntil) return true;
+    const { tuning } = this.#options;
+    const now = this.#clock.now();
+    if (this.#awaitsFormerLeader() || now < link.pausedUntil) return true;
+    if (link.leader === tuning.id) return false;
+    const leaderContact = Math.max(this.#state.leaderContact, link.receiptAt);
     // A leader that has reconnected may have restarted. It would then take each proposal for a possible duplicate.
-    return link.leader !== this.#options.tuning.id && this.#state.leaderContact < this.#forwarding.leaderReconnectedAt;
+    if (leaderContact < this.#forwarding.leaderReconnectedAt) return true;
+    return now - leaderContact > Math.max(MISSED_HEARTBEATS * tuning.heartbeatIntervalMs, tuning.electionTimeoutMs / 4);
   }
 
   get #first(): WaitingProposal | undefined {
@@ -251,7 +259,7 @@ export class ForwardingQueue {
       request,
       { signal: options?.signal, timeoutMs },
       (position, endRequest, leaderTime) => {
-        link.sendsReceipts = true;
+        link.receiptAt = this.#clock.now();
         if (this.#waiting.size > 0 && link.uncommitted.at(-1)?.sentAt !== mark.at)
           link.uncommitted.push({ index: position.index, sentAt: mark.at });
         onReceipt(position, endRequest, leaderTime);
@@ -271,7 +279,7 @@ export class ForwardingQueue {
       (error: unknown) => this.#keepIfRefused(error, link, proposal, deadline),
     );
     this.#releaseOn(reply, window, mark.end, mark);
-    if (!link.sendsReceipts && window.isProbeDue) this.#probe(link, mark);
+    if (link.receiptAt === -Infinity && window.isProbeDue) this.#probe(link, mark);
     return answer;
   }
 

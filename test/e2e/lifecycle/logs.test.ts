@@ -84,7 +84,7 @@ function deploy(Protocol: typeof RaftNode | typeof ZabNode | typeof MultiPaxosNo
     },
     async stop(id) {
       const { node } = running.get(id)!;
-      await world.settle('stop' in node ? node.stop() : node.close());
+      await world.settle(node.stop());
       await crash(id);
     },
     crash,

@@ -47,6 +47,16 @@ describe.each<[string, OpenNode, string]>([
     },
   );
 
+  it('keeps proposals from a leader that has missed heartbeats', async () => {
+    const { cluster, leader, node } = await start(open);
+    for (const name of [CHANNEL, ...LOG_CHANNELS]) intercept(leader.transport, name, () => null);
+    await cluster.run(40);
+    const proposal = node.propose(line('x'));
+    await cluster.run(5);
+    await cluster.stop(leader.id);
+    expect(await cluster.settled(proposal)).toBe('1: x');
+  });
+
   it('keeps proposals from a leader that has restarted until it is elected again', async () => {
     const { cluster, leader, node } = await start(open);
     await cluster.stop(leader.id);

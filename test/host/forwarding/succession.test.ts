@@ -12,5 +12,5 @@ it.each([
   succession.update();
   await clock.run(silentMs);
   state.leader = null;
-  expect(succession.isUnderWay).toBe(expected);
+  expect(succession.handoverLeftMs > 0).toBe(expected);
 });
