@@ -96,10 +96,9 @@ export class ForwardingQueue {
   /** Forwards a command to the current or next leader. Resolves with its reply, or `undefined` after `onLeading`. */
   propose(proposal: Proposal): Promise<unknown> {
     const link = this.#currentLink();
-    const bytes = proposal.command.length;
     const deadline = this.#clock.now() + this.#options.callTimeoutMs;
     const isOpen = link !== undefined && link.leader !== this.#options.tuning.id && !this.#isPaused(link);
-    if (isOpen && this.#first === undefined && link.window.hasCapacity(bytes)) {
+    if (isOpen && this.#first === undefined && this.#canSend(proposal, link)) {
       link.uncommitted.length = 0;
       const reply = this.#send(link, proposal, deadline, this.#options.callTimeoutMs);
       if (reply !== null) return reply;
@@ -107,7 +106,7 @@ export class ForwardingQueue {
       if (link.window.inflightBytes === 0 && !this.#isPaused(link))
         this.refuse(`the send queue to ${link.leader}`, 'maxQueuedBytes');
     }
-    this.#requireSpace(bytes);
+    this.#requireSpace(proposal.command.length);
     return this.#wait(this.#waiting, proposal, deadline);
   }
 
@@ -163,14 +162,21 @@ export class ForwardingQueue {
   }
 
   #isPaused(link: Link): boolean {
-    const { tuning } = this.#options;
-    const now = this.#clock.now();
-    if (this.#awaitsFormerLeader() || now < link.pausedUntil) return true;
-    if (link.leader === tuning.id) return false;
-    const leaderContact = Math.max(this.#state.leaderContact, link.receiptAt);
+    return this.#awaitsFormerLeader() || this.#clock.now() < link.pausedUntil;
+  }
+
+  #canSend(proposal: Proposal, link: Link): boolean {
+    return link.window.hasCapacity(proposal.command.length) && !this.#awaitsContact(proposal, link);
+  }
+
+  /** Whether a proposal should wait for a sign of life from the leader, or else for the next leader. */
+  #awaitsContact({ followsLeader }: Proposal, { receiptAt }: Link): boolean {
+    if (!followsLeader) return false;
+    const { heartbeatIntervalMs, electionTimeoutMs } = this.#options.tuning;
+    const contactAt = Math.max(this.#state.leaderContact, receiptAt);
     // A leader that has reconnected may have restarted. It would then take each proposal for a possible duplicate.
-    if (leaderContact < this.#forwarding.leaderReconnectedAt) return true;
-    return now - leaderContact > Math.max(MISSED_HEARTBEATS * tuning.heartbeatIntervalMs, tuning.electionTimeoutMs / 4);
+    if (contactAt < this.#forwarding.leaderReconnectedAt) return true;
+    return this.#clock.now() - contactAt > Math.max(MISSED_HEARTBEATS * heartbeatIntervalMs, electionTimeoutMs / 4);
   }
 
   get #first(): WaitingProposal | undefined {
@@ -222,7 +228,7 @@ export class ForwardingQueue {
         next.onLeading();
         next.resolve(undefined);
       } else {
-        if (!link.window.hasCapacity(next.command.length)) return;
+        if (!this.#canSend(next, link)) return;
         const reply = this.#send(link, next, next.deadline, Math.max(next.deadline - this.#clock.now(), 1));
         if (reply === null) return;
         reply.then(next.resolve, next.reject);

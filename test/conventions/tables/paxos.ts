@@ -1,7 +1,7 @@
 import { MultiPaxosNode, PaxosNode, RegisterNode } from '../../../src/entries/paxos.ts';
 import { MemoryJournal } from '../../../src/entries/storage/memory.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
-import { logRow, MACHINE, memoryNodeOptions } from '../../host/log/house-scenes.ts';
+import { drainedCheck, logRow, MACHINE, memoryNodeOptions } from '../../host/log/house-scenes.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 import type { Tables, WaitCheck, BlockedCall } from '../table.ts';
 
@@ -24,7 +24,9 @@ export default {
       parseMultiPaxosMessage parsePaxosMessage parseRegisterMessage recordsOf replayMultiPaxos
       replayMultiPaxosSnapshot replayPaxos replayRegister`,
     rows: {
-      MultiPaxosNode: logRow((options) => MultiPaxosNode.open(options)),
+      MultiPaxosNode: logRow((options) => MultiPaxosNode.open(options), {
+        drained: drainedCheck((options) => MultiPaxosNode.open({ ...options, maxOpenBytes: 100 })),
+      }),
       PaxosNode: {
         make: openPaxos,
         async fails(options, { keep }) {

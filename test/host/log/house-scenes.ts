@@ -85,6 +85,16 @@ export function logRow<Node extends ReplicatedLog>(open: Open<Node>, waits: Row[
   };
 }
 
+/** Returns the check of `drained`, for a node whose backlog is limited to 100 bytes. */
+export function drainedCheck<Node extends ReplicatedLog & Pick<RaftNode, 'drained'>>(open: Open<Node>) {
+  return onIsolatedLeader(open, async (node) => {
+    node.propose(new Uint8Array(30)).catch(() => {});
+    await new Promise(setImmediate);
+    await node.propose(new Uint8Array(30)).catch(() => {});
+    return (options) => node.drained(options);
+  });
+}
+
 type LeaderLog = ReplicatedLog & Pick<RaftNode, 'transferLeadership' | 'drained' | 'lead'>;
 
 /** Returns the convention test row for a Raft, Zab or primary-backup node. */
@@ -94,12 +104,7 @@ export function leaderLogRow(
   const open: Open<LeaderLog> = (options) => openNode({ ...options, maxUncommittedBytes: 100 });
   return logRow(open, {
     transferLeadership: onIsolatedLeader(open, (node, other) => (options) => node.transferLeadership(other, options)),
-    drained: onIsolatedLeader(open, async (node) => {
-      node.propose(new Uint8Array(30)).catch(() => {});
-      await new Promise(setImmediate);
-      await node.propose(new Uint8Array(30)).catch(() => {});
-      return (options) => node.drained(options);
-    }),
+    drained: drainedCheck(open),
     lead: {
       async prepare({ keep }) {
         const node = keep(await open({ ...memoryNodeOptions('a', ['a', 'b']), stateMachine: noopStateMachine }));
