@@ -20,7 +20,7 @@ const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 /** Waiting proposals are held back while a commit takes more than this share of `callTimeoutMs`. */
 const MAX_COMMIT_DELAY_SHARE = 0.25;
 
-/** A leader that misses this many heartbeats may be cut off. A proposal sent to it could not go to the next leader. */
+/** A leader that misses this many heartbeats may be cut off, and a proposal sent to it would be lost. */
 const MISSED_HEARTBEATS = 3;
 
 /** The arguments of a call of `propose`. */
