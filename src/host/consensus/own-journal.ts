@@ -3,8 +3,9 @@
  * in a named group.
  */
 import { messagePackCodec } from '../../core/codec/messagepack.ts';
-import { QuorateError } from '../../core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
 import type { Journal, JournalRecord } from '../../core/journal.ts';
+import { onDiskOf } from '../log/on-disk.ts';
 import { recoverLog, type RecoveryOptions } from '../log/snapshot-header.ts';
 import { PROTOCOLS, type ProtocolName } from './protocol-names.ts';
 
@@ -19,7 +20,14 @@ const LOG_PROTOCOLS: readonly LogProtocol[] = [...PROTOCOLS, 'Multi-Paxos'];
  * @throws the error of {@link otherProtocolError}, and any error of `recoverLog`
  */
 export async function recoverOwnLog<Header>(protocol: LogProtocol, options: RecoveryOptions<Header>): Promise<void> {
-  const { journal, group } = options;
+  const { journal, group, stateMachine } = options;
+  const onDisk = onDiskOf(stateMachine);
+  if (onDisk !== undefined) {
+    // A primary may apply updates that are never committed.
+    if (protocol === 'primary-backup')
+      throw new InvalidOptionError('stateMachine', stateMachine, 'one without appliedIndex in primary-backup');
+    await onDisk.open();
+  }
   let isBlank = true;
   const replay = (record: JournalRecord): void => {
     isBlank = false;

@@ -11,15 +11,17 @@ import { InvalidOptionError } from '../../core/errors.ts';
  */
 export function checkStateMachine(stateMachine: unknown): void {
   checkMethods('stateMachine', stateMachine, ['apply'], 'an object with the method apply');
-  const { apply, snapshot, restore, restoredFromBackup } = stateMachine as Readonly<Record<string, unknown>>;
+  const { apply, snapshot, restore, restoredFromBackup, appliedIndex } = stateMachine as Readonly<Record<string, unknown>>;
   if (apply === Reflect.get(Function.prototype, 'apply'))
     throw new InvalidOptionError(
       'stateMachine',
       stateMachine,
       'an object, such as { apply } or an instance of your class',
     );
-  if (snapshot === undefined && restore === undefined && restoredFromBackup === undefined) return;
-  const rest = restoredFromBackup === undefined ? 'or with apply alone' : 'since it has restoredFromBackup';
+  const isOnDisk = typeof appliedIndex === 'function';
+  const needsSnapshots = isOnDisk || restoredFromBackup !== undefined;
+  if (snapshot === undefined && restore === undefined && !needsSnapshots) return;
+  const rest = needsSnapshots ? `since it has ${isOnDisk ? 'appliedIndex' : 'restoredFromBackup'}` : 'or with apply alone';
   checkMethods(
     'stateMachine',
     stateMachine,

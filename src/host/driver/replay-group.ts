@@ -25,7 +25,10 @@ export async function replayGroup(
   for await (const item of checkReplay(journal.replay({ group }))) {
     checkItem(item);
     if (item.type === 'checkpoint') {
-      if (item.group === group) await restore?.(refuseEncryptedChunks(group, item.chunks));
+      if (item.group !== group) continue;
+      const chunks = refuseEncryptedChunks(group, item.chunks);
+      await restore?.(chunks);
+      await chunks.return(); // releases a checkpoint that was not read to its end
     } else if (item.record.group === group) {
       refuseEncrypted(group, item.record.data);
       replay(item.record);

@@ -10,6 +10,7 @@ import type { CallOptions } from '../requests/call-options.ts';
 import { trace, traced } from '../requests/traced.ts';
 import { applyError, tooLargeError } from './log-errors.ts';
 import type { LogMachineCommand } from './log-machine.ts';
+import { foreignStateError, onDiskOf } from './on-disk.ts';
 import { PendingReads } from './pending-reads.ts';
 import { PendingRequests, type ChangeCommand } from './pending-requests.ts';
 import { Proposals } from './proposals.ts';
@@ -88,6 +89,8 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   readonly #options: AppliedLogOptions<Command, Entry, Result>;
   readonly #jobs: SerialQueue;
   readonly #maxCommandBytes: number;
+  /** The applied index with which a state machine on disk was opened; 0 for any other. */
+  readonly #indexOnDisk: number;
   #index: number;
   #startedIndex = 0;
   #hasCommands: boolean;
@@ -98,6 +101,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
   constructor(options: AppliedLogOptions<Command, Entry, Result>) {
     this.#options = options;
     this.#index = options.appliedIndex;
+    this.#indexOnDisk = onDiskOf(options.stateMachine)?.indexAtOpen ?? 0;
     this.#hasCommands = options.appliedIndex > 0; // a restored snapshot contains commands
     const { maxProposedBytes, submit, callTimeoutMs: timeoutMs } = options;
     const nextId = (): number => ++this.#lastRequest;
@@ -182,6 +186,9 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
 
   /** Reports that a read is linearizable once the state machine has applied everything up to `index`. */
   readable(id: number, index: number): void {
+    // A read covers all committed commands, so a state on disk that was further ahead belongs to another log.
+    if (index < this.#indexOnDisk)
+      return this.#options.failed(foreignStateError(this.#indexOnDisk, `the cluster's log ends at ${index}`));
     this.reads.readable(id, index, this.#index);
   }
 

@@ -6,6 +6,7 @@ import { newIdentity } from '../driver/group.ts';
 import type { Member } from '../driver/members.ts';
 import { resolveNodeOptions, type NodeOptions, resolveReporting, type Reporting } from '../driver/node-options.ts';
 import type { ClusterLink } from './cluster-link.ts';
+import { skipApplied } from './on-disk.ts';
 import type { AnyStateMachine, StateMachine } from './state-machine.ts';
 
 /**
@@ -103,7 +104,7 @@ export function resolveLogNodeOptions<Result>(
     ...resolveReporting(options),
     // Cast to the public `StateMachine` type. The functions in snapshot-contract.ts also accept the other forms of
     // `AnyStateMachine`.
-    stateMachine: stateMachine as StateMachine<Result>,
+    stateMachine: skipApplied(stateMachine) as StateMachine<Result>,
     newCluster: checkBoolean('newCluster', options.newCluster ?? false),
     identity: newIdentity(node.transport.id),
     callTimeoutMs: checkNumber('callTimeoutMs', options.callTimeoutMs ?? 10 * electionTimeoutMs, durationRange),

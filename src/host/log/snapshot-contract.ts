@@ -17,6 +17,15 @@ export type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 /** The internals of a state machine that wraps the user's. The checks in this file inspect `inner`, not the wrapper. */
 export interface WrapperInternals {
   readonly inner: AnyStateMachine;
+  /** Set by the wrapper of a state machine on disk. */
+  readonly onDisk?: {
+    /** The applied index when the node opened. */
+    readonly indexAtOpen: number;
+    /** Reads the applied index. Called before the journal is replayed. */
+    open(): Promise<void>;
+    /** Called if the state cannot stem from this journal. @throws QuorateError with code `journal-mismatch` */
+    requireEmpty(journal: 'new' | 'joining' | 'restored'): Promise<void>;
+  };
   /** Tells the wrapper which node runs it, so that it can propose its own commands, and warn through the node's `log`. */
   attach(node: ProposingNode, warner: Warner): void;
 }
@@ -24,6 +33,7 @@ export interface WrapperInternals {
 export interface ProposingNode {
   propose(command: Uint8Array): Promise<unknown>;
   on(event: 'leader', listener: () => void): unknown;
+  on(event: 'snapshot', listener: (index: number) => void): unknown;
 }
 
 /** Returns the internals of a wrapper, or `undefined` for any other state machine. */
@@ -34,6 +44,11 @@ export function wrapperOf(machine: AnyStateMachine): WrapperInternals | undefine
 function innermost(machine: AnyStateMachine): AnyStateMachine {
   const wrapper = wrapperOf(machine);
   return wrapper === undefined ? machine : innermost(wrapper.inner);
+}
+
+/** Whether a state machine keeps its state on disk, and tells its applied index. */
+export function isOnDisk(machine: AnyStateMachine): boolean {
+  return typeof (innermost(machine) as { readonly appliedIndex?: unknown }).appliedIndex === 'function';
 }
 
 /** Whether a state machine has `snapshot` and `restore`. Without them, its log is kept. */
@@ -118,6 +133,19 @@ function prefetchFirst(chunks: Chunks): Chunks {
   };
 }
 
+/** Puts a wrapper's own data before the snapshot of its state machine. */
+export async function* concatChunks(first: Iterable<Uint8Array>, rest: Chunks): AsyncGenerator<Uint8Array> {
+  let isAbandoned = true;
+  try {
+    yield* first;
+    isAbandoned = false;
+  } finally {
+    // Close the inner snapshot, which may already have started and hold resources.
+    if (isAbandoned) await iteratorOf(rest).return?.();
+  }
+  yield* rest;
+}
+
 /** Returns the iterator of sync or async chunks. */
 export function iteratorOf(chunks: Chunks): Iterator<Uint8Array> | AsyncIterator<Uint8Array> {
   return Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
@@ -165,6 +193,8 @@ export async function restoreWhole(machine: AnyStateMachine, chunks: AsyncIterab
     const detail = 'a snapshot has replaced the start of the log, but the state machine has no restore';
     throw new QuorateError('state-machine', `${detail}; give it snapshot and restore on all members`);
   }
+  // Wrappers leave a snapshot unread that a state on disk does not need. They check the inner `restore` themselves.
+  if (wrapperOf(machine) !== undefined && isOnDisk(machine)) return machine.restore(chunks);
   const source = chunks[Symbol.asyncIterator]();
   let hasRestoreResolved = false;
   // A read whose result `restore` has not received, because the read is pending or has failed.

@@ -130,6 +130,38 @@ export interface StateMachine<Result = unknown> {
 }
 
 /**
+ * A {@link StateMachine} that keeps its state on disk, so that a restart need not rebuild it. Nodes recognize it by the
+ * method `appliedIndex`.
+ *
+ * @typeParam Result - what a proposal resolves with
+ */
+export interface DiskStateMachine<Result = unknown> extends StateMachine<Result> {
+  /**
+   * Returns the index of the last command whose effects are stored, or 0. Store
+   * that index in the same transaction as the effects, and include it in snapshots. The node then skips the commands up
+   * to it, and calls `restore` only with a newer snapshot. It asks when it opens, and after `restore` and `clear`.
+   *
+   * The state may lose its last transactions in a crash, or be deleted: the node rebuilds it from the journal. If the
+   * state is not empty, but the journal is new or was restored from a backup, the node fails with `journal-mismatch`.
+   * Not supported by primary-backup.
+   */
+  appliedIndex(): number | Promise<number>;
+  /**
+   * Returns the original result of a command that the node skips, for `withSessions`. Store results
+   * like the applied index. Without this method, a command is still applied only once, but its retry after a restart
+   * may reject with `result-not-kept`.
+   */
+  resultOf?(index: number): Result | Promise<Result>;
+  /** Reports that a stored snapshot covers `index`, so `resultOf` needs only later results. */
+  discardResults?(index: number): void;
+  /**
+   * Deletes the whole state. Called when a server with an empty journal joins or rejoins a cluster,
+   * which sends it the state again. Without this method, the state must already be empty then.
+   */
+  clear?(): void | Promise<void>;
+}
+
+/**
  * What nodes accept as a {@link StateMachine}. It has both `snapshot` and `restore`, or neither. With neither, the node
  * keeps the whole log, and applies it again at each start.
  *

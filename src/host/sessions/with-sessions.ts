@@ -10,10 +10,12 @@ import { assertInvariant } from '../../core/invariant.ts';
 import { checkOptionKeys } from '../../core/options.ts';
 import { processWarner } from '../../core/report.ts';
 import { checkStateMachine } from '../driver/check-methods.ts';
+import { RESULT_NOT_STORED, skipApplied } from '../log/on-disk.ts';
 import {
-  iteratorOf,
+  concatChunks,
   restoreWhole,
   takeSnapshot,
+  wrapperOf,
   type Chunks,
   type WrapperInternals,
 } from '../log/snapshot-contract.ts';
@@ -91,8 +93,8 @@ export interface SessionMachine<Result = unknown> extends StateMachine<SessionAn
  * Use it from the log's first command on. You do not need it if applying any command twice is harmless.
  * Either all members use it, or none. If the state machine has `apply` alone, the node keeps its whole log.
  *
- * After a restart, the stored results are rebuilt from the snapshot and the log. So a state machine on disk that skips
- * a replayed command must return that command's original result.
+ * After a restart, the stored results are rebuilt from the snapshot and the log. So a state machine on disk must
+ * supply the original result of a command that is skipped; see {@link DiskStateMachine.resultOf}.
  *
  * The wrapper adds O(1) time to each command, and encodes each result once. It keeps a result in memory until the
  * client acknowledges the answer; see {@link SessionLimits}.
@@ -110,7 +112,7 @@ export function withSessions<Result>(
 ): SessionMachine<Result> {
   checkStateMachine(stateMachine);
   const { resultCodec } = checkOptionKeys('withSessions', options, 'resultCodec');
-  return new WrappedMachine(stateMachine, resultCodec ?? messagePackCodec(), {
+  return new WrappedMachine(skipApplied(stateMachine), resultCodec ?? messagePackCodec(), {
     isSmall: (result) => resultCodec === undefined && isSmall(result),
     warnsOfMalformed: true,
   });
@@ -198,6 +200,7 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
         this.#warner = warner;
         this.#idleTime.propose = (command) => node.propose(command);
         node.on('leader', () => this.proposalsLost());
+        wrapperOf(machine)?.attach(node, warner);
       },
     };
     Object.defineProperty(this, INTERNALS, { value: internals });
@@ -383,6 +386,10 @@ export class WrappedMachine<Result> implements SessionMachine<Result> {
   #cacheResult(cached: CachedResult | null, result: Result): SessionAnswer<Result> {
     if (cached === null) return toResultAnswer(result);
     assertInvariant(cached.batchIndex >= 0, 'the result of a command is stored once');
+    if (result === RESULT_NOT_STORED) {
+      cached.setBytes(null);
+      return refused('result-not-kept');
+    }
     const { maxResultBytes } = cached;
     if (result !== undefined && maxResultBytes >= SMALL_BYTES && this.#isSmall(result)) {
       cached.setValue(result);
@@ -435,16 +442,4 @@ function openedAnswer({ rules, limits }: SessionTable, session: SessionState | n
 
 function refused(code: SessionRefusal): SessionAnswer<never> {
   return { type: 'refused', code };
-}
-
-async function* concatChunks(first: Iterable<Uint8Array>, rest: Chunks): AsyncGenerator<Uint8Array> {
-  let isAbandoned = true;
-  try {
-    yield* first;
-    isAbandoned = false;
-  } finally {
-    // Close the inner snapshot, which may already have started and hold resources.
-    if (isAbandoned) await iteratorOf(rest).return?.();
-  }
-  yield* rest;
 }

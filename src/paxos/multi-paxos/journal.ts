@@ -1,6 +1,7 @@
 import type { Journal } from '../../core/journal.ts';
 import { recoverOwnLog } from '../../host/consensus/own-journal.ts';
 import type { BootstrapOptions } from '../../host/log/log-options.ts';
+import { onDiskOf } from '../../host/log/on-disk.ts';
 import type { StateMachine } from '../../host/log/state-machine.ts';
 import type { MultiPaxosRecord } from './entry.ts';
 import type { ResolvedMultiPaxosOptions } from './options.ts';
@@ -40,14 +41,18 @@ export async function recover(
 /**
  * Makes a node with an empty journal an initial member, by writing the bootstrap record (`founding`). Does nothing for
  * any other node.
+ *
+ * @throws QuorateError with code `journal-mismatch` if the journal is empty, but a state machine on disk is not
  */
 export async function bootstrap(
   journal: Journal,
   group: string,
   state: MultiPaxosState,
-  { members, identity, newCluster }: BootstrapOptions,
+  { members, identity, newCluster, stateMachine }: BootstrapOptions & { readonly stateMachine?: StateMachine },
 ): Promise<void> {
   const isBlank = state.promised === null && state.identity === null && state.log.snapshotIndex === 0;
+  if (isBlank && stateMachine !== undefined)
+    await onDiskOf(stateMachine)?.requireEmpty(members.length > 0 ? 'new' : 'joining');
   if (!isBlank || members.length === 0) return;
   const voters = [...members].sort((a, b) => (a.id < b.id ? -1 : 1));
   const record: MultiPaxosRecord = {

@@ -1,6 +1,7 @@
 import type { Journal } from '../../core/journal.ts';
 import type { ProtocolName } from '../../host/consensus/protocol-names.ts';
 import { applyError } from '../../host/log/log-errors.ts';
+import { onDiskOf } from '../../host/log/on-disk.ts';
 import { indexAfterRestore } from '../../host/log/restored-index.ts';
 import { copiedChunks, takeSnapshot } from '../../host/log/snapshot-contract.ts';
 import { applyTo, requireResults, type CommittedCommand, type StateMachine } from '../../host/log/state-machine.ts';
@@ -46,6 +47,7 @@ export async function jumpAfterRestore(state: LeaderLogState, options: JumpOptio
   const { journal, group, protocol, stateMachine, identity, wallMs } = options;
   const { restored = false, ...ownIdentity } = identity;
   if (!restored || stateMachine.restoredFromBackup === undefined || !hasNeverCampaigned(state)) return;
+  await onDiskOf(stateMachine)?.requireEmpty('restored');
   await applyLog(state, options);
   const { currentTerm: term, log } = state;
   const header = { index: indexAfterRestore(log.lastIndex, wallMs), term, configuration: currentConfiguration(state) };

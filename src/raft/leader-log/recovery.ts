@@ -3,6 +3,7 @@ import { otherProtocolError, recoverOwnLog } from '../../host/consensus/own-jour
 import type { ProtocolName } from '../../host/consensus/protocol-names.ts';
 import { requireJournalOwner } from '../../host/driver/group.ts';
 import type { BootstrapOptions } from '../../host/log/log-options.ts';
+import { onDiskOf } from '../../host/log/on-disk.ts';
 import { introductionsNeeded } from './admission.ts';
 import { restoreCommitMarker } from './commit-marker.ts';
 import { configurationOf } from './configuration.ts';
@@ -45,6 +46,7 @@ export async function recover<State extends LeaderLogState>(
   checkLogEnd(state);
   restoreCommitMarker(state);
   requireJournalOwner(state.identity, options.tuning.id);
+  if (isBlank(state)) await onDiskOf(stateMachine)?.requireEmpty(options.members.length > 0 ? 'new' : 'joining');
   if (identity !== undefined) await jumpAfterRestore(state, { ...options, identity, wallMs: clock.wall() });
   if (options.members.length > 0) await bootstrap(journal, group, state, options);
   return state;

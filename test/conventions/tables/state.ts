@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { defineState, openClient, openReplica, openReplicaOn, type ClusterCalls } from '../../../src/entries/state.ts';
-import { connect, openMember, openMemberOn, stopOnSignals } from '../../../src/entries/state/node.ts';
+import { connect, openMember, openMemberOn, sqliteStateMachine, stopOnSignals } from '../../../src/entries/state/node.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
 import { memoryNodeOptions } from '../../host/log/house-scenes.ts';
@@ -148,6 +148,10 @@ export default {
         protects: ['secret', 'tls', 'encryption'],
         fails: 'the row of openMember tries the same code',
         waits: replicaWaits,
+      },
+      sqliteStateMachine: {
+        make: (more, { folder }) => sqliteStateMachine({ file: join(folder(), 'data.db'), apply() {}, ...more }),
+        fails: 'its errors stop the node that runs it',
       },
       stopOnSignals: {
         make: (more) => stopOnSignals(() => {}, more)(),

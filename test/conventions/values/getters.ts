@@ -147,7 +147,7 @@ export const EXEMPT_GENERICS: Readonly<Record<string, string>> = {
   'a building block for custom nodes, which passes on its owner’s values': `
     BaseMachine ChannelDriver Driver LeaderRoute`,
   'commands are bytes, and the result comes from the local state machine; see the row of withSessions': `
-    RaftNode ZabNode MultiPaxosNode PrimaryBackupNode AsyncPrimaryBackupNode`,
+    RaftNode ZabNode MultiPaxosNode PrimaryBackupNode AsyncPrimaryBackupNode sqliteStateMachine`,
   'it runs the code of another row': `
     Queue Stream Group MergedMap MergedMultiRegister MergedRegister MergeReplica openMergeReplica openClient openReplica openReplicaOn connect openMember openMemberOn openTestCluster
     openStoreReplicaOn openApp openTestApp implementSharded Projection consumeRabbitMq toRabbitMq`,
