@@ -11,7 +11,9 @@ import { InvalidOptionError } from '../../core/errors.ts';
  */
 export function checkStateMachine(stateMachine: unknown): void {
   checkMethods('stateMachine', stateMachine, ['apply'], 'an object with the method apply');
-  const { apply, snapshot, restore, restoredFromBackup, appliedIndex } = stateMachine as Readonly<Record<string, unknown>>;
+  const { apply, snapshot, restore, restoredFromBackup, appliedIndex } = stateMachine as Readonly<
+    Record<string, unknown>
+  >;
   if (apply === Reflect.get(Function.prototype, 'apply'))
     throw new InvalidOptionError(
       'stateMachine',
@@ -21,7 +23,9 @@ export function checkStateMachine(stateMachine: unknown): void {
   const isOnDisk = typeof appliedIndex === 'function';
   const needsSnapshots = isOnDisk || restoredFromBackup !== undefined;
   if (snapshot === undefined && restore === undefined && !needsSnapshots) return;
-  const rest = needsSnapshots ? `since it has ${isOnDisk ? 'appliedIndex' : 'restoredFromBackup'}` : 'or with apply alone';
+  const rest = needsSnapshots
+    ? `since it has ${isOnDisk ? 'appliedIndex' : 'restoredFromBackup'}`
+    : 'or with apply alone';
   checkMethods(
     'stateMachine',
     stateMachine,

@@ -39,7 +39,9 @@ const PREFIX_BYTES = 16;
 
 /** Wraps a state machine that has `appliedIndex`. Returns any other as it is. */
 export function skipApplied<Result>(machine: AnyStateMachine<Result>): AnyStateMachine<Result> {
-  return isOnDisk(machine) && wrapperOf(machine) === undefined ? new OnDiskMachine(machine as DiskStateMachine<Result>) : machine;
+  return isOnDisk(machine) && wrapperOf(machine) === undefined
+    ? new OnDiskMachine(machine as DiskStateMachine<Result>)
+    : machine;
 }
 
 /** Returns the wrapper that {@link skipApplied} has put into a chain of wrappers, if any. */

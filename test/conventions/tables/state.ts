@@ -2,7 +2,13 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { defineState, openClient, openReplica, openReplicaOn, type ClusterCalls } from '../../../src/entries/state.ts';
-import { connect, openMember, openMemberOn, sqliteStateMachine, stopOnSignals } from '../../../src/entries/state/node.ts';
+import {
+  connect,
+  openMember,
+  openMemberOn,
+  sqliteStateMachine,
+  stopOnSignals,
+} from '../../../src/entries/state/node.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { freePorts } from '../../e2e/process/free-ports.ts';
 import { memoryNodeOptions } from '../../host/log/house-scenes.ts';

@@ -151,7 +151,9 @@ describe.each(PROTOCOLS)('a state machine with `appliedIndex` on %s', (protocol,
   it('is not restored from a snapshot that is newer only by entries that it never sees', async () => {
     const [cluster, disk] = [newCluster(), new Disk()];
     const { node } = await start(cluster, 'a', { stateMachine: sessionsOn(disk) });
-    await (await openSessionOn(cluster))(1);
+    await (
+      await openSessionOn(cluster)
+    )(1);
     await openSessionOn(cluster);
     await cluster.settled(node.snapshot());
     await cluster.stop('a');

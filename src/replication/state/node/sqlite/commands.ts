@@ -11,7 +11,8 @@ import type { CommittedCommand } from '../../../../host/log/state-machine.ts';
  * the `error` that it threw. A command with an error has changed nothing.
  */
 export type SqliteResult<Value> =
-  { readonly value: Value; readonly error?: undefined } | { readonly error: string; readonly value?: undefined };
+  | { readonly value: Value; readonly error?: undefined }
+  | { readonly error: string; readonly value?: undefined };
 
 /** The table of results. Its highest index is the applied index, so its last row is never deleted. */
 export const RESULTS = '_quorate_results';

@@ -3,14 +3,14 @@ import { mkdir, open, rm, writeFile, type FileHandle } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
 import { setImmediate } from 'node:timers/promises';
-import { InvalidOptionError, MalformedError, QuorateError } from '../../../../core/errors.ts';
+import { InvalidOptionError, QuorateError } from '../../../../core/errors.ts';
 import { checkFunction, checkOptionKeys } from '../../../../core/options.ts';
 import { isError } from '../../../../core/reason.ts';
 import { systemClock } from '../../../../core/system.ts';
 import { Lifetime } from '../../../../core/waiting/index.ts';
 import type { CommittedCommand, DiskStateMachine } from '../../../../host/log/state-machine.ts';
-import { Checkpointer } from './checkpointer.ts';
 import { CommandRunner, loadSqlite, RESULTS, SCHEMA, type SqliteResult } from './commands.ts';
+import { FileWorker } from './file-worker.ts';
 
 /** Options of {@link sqliteStateMachine}. */
 export interface SqliteStateMachineOptions<Value> {
@@ -82,7 +82,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
   readonly #restoreDirectory: string;
   readonly #writer: DatabaseSync;
   readonly #runner: CommandRunner<Value>;
-  readonly #checkpointer: Checkpointer;
+  readonly #worker: FileWorker;
   readonly #lifetime = new Lifetime('the SQLite state machine');
   /** The connections whose read transactions keep the database file unchanged during snapshots. */
   readonly #pins = new Set<DatabaseSync>();
@@ -99,7 +99,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
     this.#file = file;
     this.#writer = writer;
     this.#runner = runner;
-    this.#checkpointer = new Checkpointer(file);
+    this.#worker = new FileWorker(file);
     this.#restoreDirectory = `${file}-restore`;
     rmSync(this.#restoreDirectory, { recursive: true, force: true }); // left by a crash
     this.db = this.#openReader();
@@ -165,7 +165,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
   #checkpointIfDue(): void {
     if (this.#isCheckpointing || this.#pins.size > 0 || this.#runner.walPages() < this.#checkpointAtPages) return;
     this.#isCheckpointing = true;
-    this.#checkpoint(() => this.#checkpointer.checkpoint('PASSIVE')).then(
+    this.#checkpoint(() => this.#worker.finishCheckpoint('PASSIVE')).then(
       () => (this.#isCheckpointing = false),
       (error: unknown) => (this.#checkpointFailure = { error }),
     );
@@ -175,11 +175,11 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
   async #checkpoint<Result>(finish: () => Promise<Result>): Promise<Result> {
     for (let round = 0; round < CONCURRENT_CHECKPOINTS; round++) {
       this.#lifetime.requireOpen();
-      await this.#checkpointer.checkpoint('PASSIVE');
+      await this.#worker.startCheckpoint();
     }
     return this.#write(async () => {
       const result = await finish();
-      await this.#checkpointer.rewind();
+      await this.#worker.rewind();
       this.#checkpointAtPages = this.#runner.walPages() + CHECKPOINT_PAGES; // a long query may have kept the WAL
       return result;
     });
@@ -208,7 +208,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
   /** Moves the whole WAL into the file, and starts a read transaction, which keeps checkpoints from changing it. */
   async #pinFile(): Promise<DatabaseSync> {
     this.#handle ??= await open(this.#file);
-    const { busy, log, checkpointed } = await this.#checkpointer.checkpoint('FULL');
+    const { busy, log, checkpointed } = await this.#worker.finishCheckpoint('FULL');
     if (busy !== 0 || checkpointed < log) {
       const problem = `an unfinished query or transaction on ${this.#file} prevents a snapshot`;
       throw new QuorateError('state-machine', `${problem}; end it, and read each iterator to its end`);
@@ -225,9 +225,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
       try {
         await mkdir(this.#restoreDirectory, { recursive: true });
         await writeFile(copy, chunks, { signal: this.#lifetime.signal });
-        await this.#replaceWith(copy, (source) => {
-          if (!hasResults(source)) throw new MalformedError('the snapshot was not written by sqliteStateMachine');
-        });
+        await this.#replaceWith(copy, `SELECT 1 FROM ${RESULTS} LIMIT 1`); // fails for another state machine's snapshot
       } finally {
         await rm(this.#restoreDirectory, { recursive: true, force: true });
       }
@@ -235,19 +233,11 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
   }
 
   clear(): Promise<void> {
-    return this.#write(() => this.#replaceWith(':memory:', (source) => source.exec(SCHEMA)));
+    return this.#write(() => this.#replaceWith(':memory:', SCHEMA));
   }
 
-  /** Copies another database over this one, on another thread and in one transaction. Queries continue meanwhile. */
-  async #replaceWith(path: string, prepare: (source: DatabaseSync) => void): Promise<void> {
-    const sqlite = loadSqlite();
-    const source = new sqlite.DatabaseSync(path);
-    try {
-      prepare(source);
-      await sqlite.backup(source, this.#file);
-    } finally {
-      source.close();
-    }
+  async #replaceWith(path: string, sql: string): Promise<void> {
+    await this.#worker.copyFrom(path, sql);
     this.#discardableIndex = 0;
     this.#checkpointIfDue();
   }
@@ -262,7 +252,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
       // The writer follows the readers, since a read-only connection cannot remove the WAL.
       for (const db of [...this.#pins, this.db, this.#writer]) if (db.isOpen) db.close();
       this.#pins.clear();
-      await this.#checkpointer.close();
+      await this.#worker.close();
       await this.#handle?.close();
     });
   }

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { openSession, withSessions } from '../../../../src/entries/host/sessions.ts';
-import { MultiPaxosNode } from '../../../../src/entries/paxos.ts';
-import { RaftNode } from '../../../../src/entries/raft.ts';
-import { sqliteStateMachine, type SqliteStateMachineOptions } from '../../../../src/entries/state/node.ts';
-import { openFileJournal } from '../../../../src/entries/storage/file.ts';
-import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
-import { ZabNode } from '../../../../src/entries/zab.ts';
+import { openSession, withSessions } from '../../../src/entries/host/sessions.ts';
+import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
+import { RaftNode } from '../../../src/entries/raft.ts';
+import { sqliteStateMachine, type SqliteStateMachineOptions } from '../../../src/entries/state/node.ts';
+import { openFileJournal } from '../../../src/entries/storage/file.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
+import { ZabNode } from '../../../src/entries/zab.ts';
 
 type Apply = SqliteStateMachineOptions<unknown>['apply'];
 
@@ -43,7 +43,11 @@ describe('a command', () => {
     ['a violated constraint', 'INSERT INTO t VALUES (1)', /UNIQUE/],
     ['a conflict that rolls back', 'INSERT OR ROLLBACK INTO t VALUES (1)', /UNIQUE/],
     ['invalid SQL', 'NONSENSE', /syntax/],
-    ['a deferred constraint', 'CREATE TABLE c (x REFERENCES t (x) DEFERRABLE INITIALLY DEFERRED); INSERT INTO c VALUES (9)', /FOREIGN/],
+    [
+      'a deferred constraint',
+      'CREATE TABLE c (x REFERENCES t (x) DEFERRABLE INITIALLY DEFERRED); INSERT INTO c VALUES (9)',
+      /FOREIGN/,
+    ],
     ['COMMIT', 'COMMIT', /not authorized/],
     ['ROLLBACK', 'ROLLBACK', /not authorized/],
     ['ATTACH', "ATTACH ':memory:' AS other", /not authorized/],
@@ -52,7 +56,12 @@ describe('a command', () => {
     ['a change of the stored results', 'DELETE FROM _quorate_results', /not authorized/],
   ])('with %s changes nothing, and leaves its batch intact', async (_, script, error) => {
     const { run, rows } = open();
-    const results = await run(CREATE, 'INSERT INTO t VALUES (1)', `INSERT INTO t VALUES (2); ${script}`, 'INSERT INTO t VALUES (3)');
+    const results = await run(
+      CREATE,
+      'INSERT INTO t VALUES (1)',
+      `INSERT INTO t VALUES (2); ${script}`,
+      'INSERT INTO t VALUES (3)',
+    );
     expect(results).toEqual([{ value: 0 }, { value: 1 }, { error: expect.stringMatching(error) }, { value: 2 }]);
     expect(rows()).toEqual([1, 3]);
   });
@@ -102,7 +111,11 @@ describe('a snapshot', () => {
     const chunks = [];
     for await (const chunk of source.snapshot()) {
       chunks.push(chunk);
-      await source.run('DROP TABLE large', 'UPDATE t SET x = x + 1', 'CREATE TABLE large AS SELECT randomblob(3000000)');
+      await source.run(
+        'DROP TABLE large',
+        'UPDATE t SET x = x + 1',
+        'CREATE TABLE large AS SELECT randomblob(3000000)',
+      );
       using other = new DatabaseSync(source.file);
       other.exec('PRAGMA wal_checkpoint');
     }
@@ -121,6 +134,13 @@ describe('a snapshot', () => {
     expect(query.all()).toEqual([{ x: 1 }, { x: 2 }]);
     await target.machine.close();
     expect(readdirSync(dirname(target.file))).toEqual(['data.db']);
+  });
+
+  it('is refused, and changes nothing, if it is not a database', async () => {
+    const { machine, run, rows } = open();
+    await run(CREATE, 'INSERT INTO t VALUES (1)');
+    await expect(machine.restore(ReadableStream.from([Buffer.alloc(5000, 1)]))).rejects.toThrow(/not a database/);
+    expect(rows()).toEqual([1]);
   });
 
   it('leaves the old database whole after a crash during its restore', async () => {
