@@ -79,6 +79,10 @@ class Disk implements DiskStateMachine<string> {
 const without = (method: keyof Disk, disk: Disk): Disk => Object.assign(disk, { [method]: undefined });
 const sessionsOn = (disk: Disk) => withSessions(disk) as never;
 
+async function* streamOf(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  yield* chunks;
+}
+
 /** A journal that records its writes, so that any prefix of them can be repeated. */
 class RecordingJournal extends MemoryJournal {
   readonly writes: ((journal: Journal) => Promise<void>)[] = [];
@@ -91,8 +95,8 @@ class RecordingJournal extends MemoryJournal {
 
   override async checkpoint(group: string, chunks: AsyncIterable<Uint8Array>, options: CheckpointOptions) {
     const data = await Array.fromAsync(chunks);
-    this.#record((journal) => journal.checkpoint(group, ReadableStream.from(data), options));
-    return super.checkpoint(group, ReadableStream.from(data), options);
+    this.#record((journal) => journal.checkpoint(group, streamOf(data), options));
+    return super.checkpoint(group, streamOf(data), options);
   }
 
   #record(repeat: (journal: Journal) => Promise<void>): void {

@@ -2,6 +2,7 @@ import { cpSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { Readable } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openSession, withSessions } from '../../../src/entries/host/sessions.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
@@ -119,7 +120,7 @@ describe('a snapshot', () => {
       using other = new DatabaseSync(source.file);
       other.exec('PRAGMA wal_checkpoint');
     }
-    await target.machine.restore(ReadableStream.from(chunks));
+    await target.machine.restore(Readable.from(chunks));
     expect(target.rows()).toEqual([1]);
     expect(target.machine.db.prepare('PRAGMA integrity_check').get()).toEqual({ integrity_check: 'ok' });
   });
@@ -139,7 +140,7 @@ describe('a snapshot', () => {
   it('is refused, and changes nothing, if it is not a database', async () => {
     const { machine, run, rows } = open();
     await run(CREATE, 'INSERT INTO t VALUES (1)');
-    await expect(machine.restore(ReadableStream.from([Buffer.alloc(5000, 1)]))).rejects.toThrow(/not a database/);
+    await expect(machine.restore(Readable.from([Buffer.alloc(5000, 1)]))).rejects.toThrow(/not a database/);
     expect(rows()).toEqual([1]);
   });
 
