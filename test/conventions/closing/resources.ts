@@ -12,7 +12,7 @@ import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { rpcServer } from '../../../src/entries/rpc.ts';
 import { openGrpcServer } from '../../../src/entries/rpc/grpc.ts';
 import { defineState } from '../../../src/entries/state.ts';
-import { openMember, openMemberOn } from '../../../src/entries/state/node.ts';
+import { openMember, openMemberOn, sqliteStateMachine } from '../../../src/entries/state/node.ts';
 import { openFileJournal } from '../../../src/entries/storage/file.ts';
 import { openStreams } from '../../../src/entries/stream/node.ts';
 import { openAgent } from '../../../src/entries/supervisor.ts';
@@ -46,6 +46,11 @@ async function ready<Part extends { ready(): Promise<void> }>(opening: Promise<P
 export const resourceRows: Readonly<Record<string, (place: Place) => Promise<Closable>>> = {
   openMember: (place) => ready(openMember({ ...member(place), state })),
   openMemberOn: (place) => ready(openMemberOn({ ...member(place), state }, (parts) => MultiPaxosNode.open(parts))),
+  async sqliteStateMachine({ directory }) {
+    const machine = sqliteStateMachine({ file: `${directory}/data.db`, apply() {} });
+    await machine.clear!(); // starts its thread
+    return machine;
+  },
   openStore: (place) => ready(openStore(member(place))),
   openJobs: (place) => openJobs(member(place)),
   openStreams: (place) => openStreams(member(place)),

@@ -50,7 +50,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     Replica.stop ReplicaRouter.close RequestScheduler.close Requests.close ReverseProxy.close ReverseProxy.drain
     RpcClient.close RpcServer.close SagaWorker.close Schedule.close SegmentFiles.close ServiceRegistration.deregister
     Session.close ShardClient.close Shards.close StateClient.close StoreSchedule.close StreamEngine.close
-    Streams.close TcpProxy.close TcpProxy.drain Transport.close Worker.close`,
+    SqliteStateMachine.close Streams.close TcpProxy.close TcpProxy.drain Transport.close Worker.close`,
   'the interface of an engine or a store; the rows of its callers inject their faults here': `
     DecisionLog.forget DecisionLog.record DecisionLog.unfinished GroupEngine.get GroupEngine.join GroupEngine.list
     GroupEngine.remove GroupEngine.request GroupEngine.seek GroupEngine.setPaused JobEngine.add JobEngine.cancel
@@ -73,6 +73,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     TransactionStore.suspend TransactionStore.update TransactionStore.woken`,
   'the library calls it, and the user implements it': `
     ConfigSource.read Saga.run SessionReplicaOptions.settle StandardSchema.~standard.validate StateMachine.apply
+    DiskStateMachine.appliedIndex DiskStateMachine.clear DiskStateMachine.resultOf
     StateMachine.restore StateMachine.restoredFromBackup VersionOptions.migrate VersionOptions.revert`,
   'only creates or drops tables and triggers, and may be repeated until it succeeds': `
     AtBranches.createTables AtBranches.install AtBranches.uninstall BranchFence.createTable HalfMessages.createTable

@@ -109,6 +109,7 @@ export const EXEMPT_GETTERS: Readonly<Record<string, string>> = {
     ChannelDriver Lru Sieve WTinyLfu gcra slidingCounter
     slidingLog LeaderRoute.propose withSessions.apply storeGroups memorySegmentFiles DecisionTable replicatedDecisions
     replicatedTransactions MemoryTransactionStore TransactionTable positionsOf counter.reader OutgoingCall`,
+  'only a node calls its methods, and `db` is a connection': `sqliteStateMachine`,
   'it returns views of a buffer, as documented': `ByteReader ByteWriter .encodeShared`,
   'the journal contract forbids changing a record, so that the log copies no entry': `
     MemoryJournal.read openFileJournal.read EncryptedJournal.read .readCheckpoint`,
