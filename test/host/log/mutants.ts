@@ -453,7 +453,7 @@ export const hostMutants: readonly Mutant[] = [
   {
     name: 'sessions never release a frozen snapshot that was not read',
     suite: 'test/host/log/snapshot-taking.test.ts',
-    file: 'host/sessions/with-sessions.ts',
+    file: 'host/log/snapshot-contract.ts',
     find: 'let isAbandoned = true;',
     replace: 'let isAbandoned = false;',
   },
