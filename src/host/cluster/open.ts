@@ -8,6 +8,7 @@ import { idsOf } from '../driver/members.ts';
 import type { ClusterLink, HostedMembers } from '../log/cluster-link.ts';
 import { rejoinRemedy } from '../log/log-errors.ts';
 import type { ResolvedLogNodeOptions } from '../log/log-options.ts';
+import { onDiskOf } from '../log/on-disk.ts';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.ts';
 import type { ChangeMembersOptions, MembershipRequest } from '../log/replicated-log.ts';
 import type { CallOptions } from '../requests/call-options.ts';
@@ -109,7 +110,7 @@ class Link implements ClusterLink {
 
   /** Decides how a server with `join` or `rejoin` starts, and removes its previous incarnation. */
   async prepare(): Promise<'bootstrap' | 'join'> {
-    const { transport, journal, group, members, newCluster } = this.#options;
+    const { transport, journal, group, members, newCluster, stateMachine } = this.#options;
     const isNew = !(await hasHistory(journal, group));
     this.#seedAddresses = this.#lifetime.own(new MemberAddresses(transport));
     this.#seedAddresses.add(members);
@@ -117,6 +118,8 @@ class Link implements ClusterLink {
       if (!this.#mayRejoin) await this.#requireNewId();
       else if (newCluster || (await this.#areAllNew())) return 'bootstrap';
       await removeFormerMember(this.#member);
+      // The cluster sends its state. This server's own may be from another cluster, so it is not reused.
+      await onDiskOf(stateMachine)?.clear();
     }
     this.#joining = { isNew };
     return 'join';

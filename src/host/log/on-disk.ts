@@ -86,12 +86,11 @@ class OnDiskMachine<Result> implements StateMachine<Result> {
     this.indexAtOpen = this.#index = await this.#readIndex();
   }
 
-  async requireEmpty(journal: 'new' | 'joining' | 'restored'): Promise<void> {
-    // A server that joins gets the state from its cluster. Its own may be from another cluster, so it is not reused.
-    if (this.indexAtOpen > 0 && journal === 'joining') {
-      await this.#machine.clear?.();
-      await this.open();
-    }
+  async clear(): Promise<void> {
+    if ((await this.#readIndex()) > 0) await this.#machine.clear?.();
+  }
+
+  requireEmpty(journal: 'new' | 'restored'): void {
     if (this.indexAtOpen === 0) return;
     const finding = journal === 'restored' ? 'the journal was restored from a backup' : 'the journal is empty';
     throw foreignStateError(this.indexAtOpen, finding);

@@ -24,7 +24,9 @@ export interface WrapperInternals {
     /** Reads the applied index. Called before the journal is replayed. */
     open(): Promise<void>;
     /** Called if the state cannot stem from this journal. @throws QuorateError with code `journal-mismatch` */
-    requireEmpty(journal: 'new' | 'joining' | 'restored'): Promise<void>;
+    requireEmpty(journal: 'new' | 'restored'): void;
+    /** Deletes the state, if the state machine can. Called only once a running cluster is known to have the data. */
+    clear(): Promise<void>;
   };
   /** Tells the wrapper which node runs it, so that it can propose its own commands, and warn through the node's `log`. */
   attach(node: ProposingNode, warner: Warner): void;

@@ -155,8 +155,8 @@ export interface DiskStateMachine<Result = unknown> extends StateMachine<Result>
   /** Reports that a stored snapshot covers `index`, so `resultOf` needs only later results. */
   discardResults?(index: number): void;
   /**
-   * Deletes the whole state. Called when a server with an empty journal joins or rejoins a cluster,
-   * which sends it the state again. Without this method, the state must already be empty then.
+   * Deletes the whole state. Called when a server with an empty journal and `join` or `rejoin` has found a running
+   * cluster, which sends it the state again. Without this method, the state must already be empty then.
    */
   clear?(): void | Promise<void>;
 }

@@ -51,8 +51,7 @@ export async function bootstrap(
   { members, identity, newCluster, stateMachine }: BootstrapOptions & { readonly stateMachine?: StateMachine },
 ): Promise<void> {
   const isBlank = state.promised === null && state.identity === null && state.log.snapshotIndex === 0;
-  if (isBlank && stateMachine !== undefined)
-    await onDiskOf(stateMachine)?.requireEmpty(members.length > 0 ? 'new' : 'joining');
+  if (isBlank && stateMachine !== undefined) onDiskOf(stateMachine)?.requireEmpty('new');
   if (!isBlank || members.length === 0) return;
   const voters = [...members].sort((a, b) => (a.id < b.id ? -1 : 1));
   const record: MultiPaxosRecord = {

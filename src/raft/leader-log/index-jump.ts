@@ -47,7 +47,7 @@ export async function jumpAfterRestore(state: LeaderLogState, options: JumpOptio
   const { journal, group, protocol, stateMachine, identity, wallMs } = options;
   const { restored = false, ...ownIdentity } = identity;
   if (!restored || stateMachine.restoredFromBackup === undefined || !hasNeverCampaigned(state)) return;
-  await onDiskOf(stateMachine)?.requireEmpty('restored');
+  onDiskOf(stateMachine)?.requireEmpty('restored');
   await applyLog(state, options);
   const { currentTerm: term, log } = state;
   const header = { index: indexAfterRestore(log.lastIndex, wallMs), term, configuration: currentConfiguration(state) };

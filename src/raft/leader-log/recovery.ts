@@ -46,7 +46,7 @@ export async function recover<State extends LeaderLogState>(
   checkLogEnd(state);
   restoreCommitMarker(state);
   requireJournalOwner(state.identity, options.tuning.id);
-  if (isBlank(state)) await onDiskOf(stateMachine)?.requireEmpty(options.members.length > 0 ? 'new' : 'joining');
+  if (isBlank(state)) onDiskOf(stateMachine)?.requireEmpty('new');
   if (identity !== undefined) await jumpAfterRestore(state, { ...options, identity, wallMs: clock.wall() });
   if (options.members.length > 0) await bootstrap(journal, group, state, options);
   return state;

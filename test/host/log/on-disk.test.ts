@@ -232,9 +232,17 @@ describe.each(PROTOCOLS)('a state machine with `appliedIndex` on %s', (protocol,
   });
 
   it('refuses to join with an empty journal if it has no `clear`', async () => {
+    const { cluster, id } = await threeMembers();
     const stateMachine = without('clear', new Disk({ ...EMPTY, index: 3 }));
-    const opening = newCluster().start('a', { stateMachine, members: {} });
+    const opening = cluster.start('d', { stateMachine, members: [id, 'd'], join: true });
+    expect(await cluster.failure(opening)).toMatchObject({ code: 'journal-mismatch' });
+  });
+
+  it('is not cleared by an empty journal before a running cluster has answered', async () => {
+    const disk = new Disk({ ...EMPTY, index: 3 });
+    const opening = newCluster().start('a', { stateMachine: disk, members: {} });
     await expect(opening).rejects.toMatchObject({ code: 'journal-mismatch' });
+    expect(disk.contents.index).toBe(3);
   });
 
   it('applies a retry once, and refuses its result, if it has no `resultOf`', async () => {
