@@ -209,6 +209,7 @@ async function isEmpty(journal: Journal, group: string): Promise<boolean> {
 
 function noClusterError(id: NodeId, missing: readonly NodeId[]): QuorateError {
   const problem = `${id} has an empty journal, and has found no running cluster within ${READY_TIMEOUT_MS} ms`;
-  const remedy = `To bootstrap a new cluster, start ${missing.join(', ')} with the same members`;
-  return new QuorateError('timeout', `${problem}. ${remedy}; otherwise check that a listed member is running`);
+  const remedy = 'Check that a listed member is running, with quorate 2.0 or later';
+  const bootstrap = `If the cluster is new, start ${missing.join(', ')} with the same members`;
+  return new QuorateError('timeout', `${problem}. ${remedy}. ${bootstrap}`);
 }

@@ -1,5 +1,5 @@
 import { checkBytes, copyBytes } from '../../core/bytes.ts';
-import { QuorateError } from '../../core/errors.ts';
+import { isQuorateError, QuorateError } from '../../core/errors.ts';
 import type { NodeId } from '../../core/node-id.ts';
 import type { Report } from '../../core/report.ts';
 import { trySend } from '../../core/transport.ts';
@@ -19,7 +19,14 @@ import { DivergenceDetector } from './divergence-detector.ts';
 import { watchIgnoredMembers } from './ignored-members.ts';
 import { InstallBackoff } from './install-backoff.ts';
 import { LivenessProbe } from './liveness-probe.ts';
-import { divergedError, journalLostError, lostChangeError, refusedError, tooLargeEntryError } from './log-errors.ts';
+import {
+  divergedError,
+  journalLostError,
+  lostChangeError,
+  NotLeaderError,
+  refusedError,
+  tooLargeEntryError,
+} from './log-errors.ts';
 import type { LogHostOptions } from './log-host-options.ts';
 import type { LogMachineCommand, LogMachineOutput } from './log-machine.ts';
 import { storeLastCommit, storeWrites } from './log-writes.ts';
@@ -430,7 +437,14 @@ export class LogHost<Message, Command, Output, Write, State extends LogState, En
     this.driver.requireOpen();
     checkCallOptions('changeMembers', options, 'signal force', reporter);
     if (forwardProposals !== true || clusterLink === undefined) return this.#changes.change(request, options);
-    await holdProcessUntil(clock, clusterLink.changeMembers(checkChange(request, transport), options));
+    try {
+      await holdProcessUntil(clock, clusterLink.changeMembers(checkChange(request, transport), options));
+    } catch (error) {
+      // Previous release: a leader on 1.1.0 does not answer, so its callers must still be able to go there themselves.
+      const isUnanswered = isQuorateError(error, 'timeout') && error.outcome === 'failed';
+      const leader = this.#leader === transport.id ? null : this.#leader;
+      throw isUnanswered && leader !== null ? new NotLeaderError(leader, { cause: error }) : error;
+    }
   }
 
   /**

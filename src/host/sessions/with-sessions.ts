@@ -94,7 +94,7 @@ export interface SessionMachine<Result = unknown> extends StateMachine<SessionAn
  * Either all members use it, or none. If the state machine has `apply` alone, the node keeps its whole log.
  *
  * After a restart, the stored results are rebuilt from the snapshot and the log. So a state machine on disk must
- * supply the original result of a command that is skipped; see {@link DiskStateMachine.resultOf}.
+ * supply the original result of a command that is skipped; see `DiskStateMachine.resultOf`.
  *
  * The wrapper adds O(1) time to each command, and encodes each result once. It keeps a result in memory until the
  * client acknowledges the answer; see {@link SessionLimits}.

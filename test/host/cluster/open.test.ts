@@ -18,7 +18,7 @@ async function loseDisk(cluster: Cluster, id: string): Promise<void> {
   cluster.wipe(id);
 }
 
-describe.each(PROTOCOLS)('%s', (_, open) => {
+describe.each(PROTOCOLS)('%s', (name, open) => {
   async function running(options: Partial<Options> = {}) {
     const cluster = await startLogCluster(open, options);
     await write(cluster, 'first');
@@ -166,6 +166,13 @@ describe.each(PROTOCOLS)('%s', (_, open) => {
       else cluster.isolate(leader.id);
       await cluster.settled(cluster.get(follower).node.changeMembers({ type: 'remove', member: leader.id }));
       expect((await cluster.leader([leader.id])).node.status().members).toEqual(cluster.others(leader.id));
+    });
+
+    it('names the leader if that does not answer forwarded changes', async () => {
+      const { cluster, leader, follower } = await running({ forwardProposals: true });
+      vi.spyOn(leader.transport.channel(`${name.toLowerCase()}/members`), 'trySend').mockReturnValue(null);
+      const change = cluster.get(follower).node.changeMembers({ type: 'remove', member: follower });
+      expect(await cluster.failure(change)).toMatchObject({ code: 'not-leader', leader: leader.id });
     });
 
     it("rejects with the leader's refusal", async () => {

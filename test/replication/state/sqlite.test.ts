@@ -140,7 +140,9 @@ describe('a snapshot', () => {
   it('is refused, and changes nothing, if it is not a database', async () => {
     const { machine, run, rows } = open();
     await run(CREATE, 'INSERT INTO t VALUES (1)');
-    await expect(machine.restore(Readable.from([Buffer.alloc(5000, 1)]))).rejects.toThrow(/not a database/);
+    await expect(machine.restore(Readable.from([Buffer.alloc(5000, 1)]))).rejects.toThrow(
+      /not written by sqliteStateMachine/,
+    );
     expect(rows()).toEqual([1]);
   });
 

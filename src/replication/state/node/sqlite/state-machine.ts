@@ -64,6 +64,18 @@ function hasResults(db: DatabaseSync): boolean {
   return db.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?').get(RESULTS) !== undefined;
 }
 
+/** Rethrows the error of a restore, and explains it if the snapshot lacks our table or is no database. */
+function explainForeignSnapshot(cause: unknown): never {
+  const { errcode } = Object(cause) as { readonly errcode?: unknown };
+  if (errcode !== SQLITE_ERROR && errcode !== SQLITE_NOTADB) throw cause;
+  const problem = 'the snapshot was not written by sqliteStateMachine';
+  const remedy = 'keep the previous state machine, or start a new cluster and load the data through commands';
+  throw new QuorateError('state-machine', `${problem}; ${remedy}`, { cause });
+}
+
+const SQLITE_ERROR = 1;
+const SQLITE_NOTADB = 26;
+
 /** A checkpoint starts when the WAL has grown by this many pages, of 4 KiB each. */
 const CHECKPOINT_PAGES = 8192;
 
@@ -225,7 +237,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
       try {
         await mkdir(this.#restoreDirectory, { recursive: true });
         await writeFile(copy, chunks, { signal: this.#lifetime.signal });
-        await this.#replaceWith(copy, `SELECT 1 FROM ${RESULTS} LIMIT 1`); // fails for another state machine's snapshot
+        await this.#replaceWith(copy, `SELECT 1 FROM ${RESULTS} LIMIT 1`).catch(explainForeignSnapshot);
       } finally {
         await rm(this.#restoreDirectory, { recursive: true, force: true });
       }
