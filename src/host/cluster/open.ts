@@ -1,12 +1,13 @@
 /** Opens a node as an initial member, or lets it join or rejoin a running cluster. */
-import { InvalidOptionError, QuorateError } from '../../core/errors.ts';
+import { InvalidOptionError, isQuorateError, QuorateError } from '../../core/errors.ts';
 import type { Journal } from '../../core/journal.ts';
 import type { NodeId } from '../../core/node-id.ts';
+import type { Transport } from '../../core/transport.ts';
 import { Lifetime, sleep } from '../../core/waiting/index.ts';
 import { MemberAddresses } from '../driver/member-addresses.ts';
 import { idsOf } from '../driver/members.ts';
 import type { ClusterLink, HostedMembers } from '../log/cluster-link.ts';
-import { rejoinRemedy } from '../log/log-errors.ts';
+import { rejoinRemedy, seeRecoveryGuide } from '../log/log-errors.ts';
 import type { ResolvedLogNodeOptions } from '../log/log-options.ts';
 import { onDiskOf } from '../log/on-disk.ts';
 import { READY_TIMEOUT_MS, type ReadyOptions } from '../log/ready.ts';
@@ -42,7 +43,7 @@ export interface JoinOptions {
    * same list, they bootstrap a cluster instead. So you can set it on every server, at every start.
    *
    * With an empty journal, `open` rejects with `timeout` if it finds neither a cluster nor all new servers within 30
-   * seconds, and with `member-running` while another process runs under this id.
+   * seconds. It also rejects while another process runs under this id.
    * @defaultValue `false`
    */
   readonly rejoin?: boolean | undefined;
@@ -115,14 +116,18 @@ class Link implements ClusterLink {
     this.#seedAddresses = this.#lifetime.own(new MemberAddresses(transport));
     this.#seedAddresses.add(members);
     if (isNew && (await isEmpty(journal, group))) {
-      if (!this.#mayRejoin) await this.#requireNewId();
-      else if (newCluster || (await this.#areAllNew())) return 'bootstrap';
-      await removeFormerMember(this.#member);
+      if (this.#mayRejoin && (newCluster || (await this.#areAllNew()))) return 'bootstrap';
+      await this.#removeFormerSelf().catch(explainMissingLeader);
       // The cluster sends its state. This server's own may be from another cluster, so it is not reused.
       await onDiskOf(stateMachine)?.clear();
     }
     this.#joining = { isNew };
     return 'join';
+  }
+
+  async #removeFormerSelf(): Promise<void> {
+    if (!this.#mayRejoin) await this.#requireNewId();
+    await removeFormerMember(this.#member);
   }
 
   async #requireNewId(): Promise<void> {
@@ -152,7 +157,7 @@ class Link implements ClusterLink {
       }
       const missing = listed.filter((id) => answers.get(id) !== this.#channel.initialMembers);
       if (missing.length === 0) return true;
-      if (clock.now() >= deadline) throw noClusterError(transport.id, missing);
+      if (clock.now() >= deadline) throw noClusterError(transport, missing);
       await sleep(clock, SURVEY_INTERVAL_MS);
     }
   }
@@ -207,9 +212,20 @@ async function isEmpty(journal: Journal, group: string): Promise<boolean> {
   return true;
 }
 
-function noClusterError(id: NodeId, missing: readonly NodeId[]): QuorateError {
-  const problem = `${id} has an empty journal, and has found no running cluster within ${READY_TIMEOUT_MS} ms`;
+function explainMissingLeader(cause: unknown): never {
+  if (!isQuorateError(cause, 'timeout')) throw cause;
+  const need = `a server with an empty journal joins only a cluster that has a majority without it ${seeRecoveryGuide('lost-majority')}`;
+  throw new QuorateError('timeout', `${need}: ${cause.message}`, { cause, outcome: cause.outcome });
+}
+
+function noClusterError(transport: Transport, missing: readonly NodeId[]): QuorateError {
+  const problem = `${transport.id} has an empty journal, and has found no running cluster within ${READY_TIMEOUT_MS} ms`;
+  const causes = transport
+    .status()
+    .peers.flatMap(({ id, problem: cause }) =>
+      cause === undefined ? [] : [`${id}: ${cause.message}; ${cause.remedy}`],
+    );
   const remedy = 'Check that a listed member is running, with quorate 2.0 or later';
   const bootstrap = `If the cluster is new, start ${missing.join(', ')} with the same members`;
-  return new QuorateError('timeout', `${problem}. ${remedy}. ${bootstrap}`);
+  return new QuorateError('timeout', [problem, ...causes, remedy, bootstrap].join('. '));
 }

@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -54,6 +54,20 @@ describe('a command', () => {
     ['ATTACH', "ATTACH ':memory:' AS other", /not authorized/],
     ['a temporary table', 'CREATE TABLE temp.other (x)', /not authorized/],
     ['a pragma for the connection', 'PRAGMA query_only = 1', /not authorized/],
+    ['random()', 'INSERT INTO t VALUES (random())', /would differ/],
+    ['the current time', "INSERT INTO t VALUES (datetime('now', '+1 day'))", /would differ/],
+    ['a date function without a time', "INSERT INTO t VALUES (strftime('%s'))", /would differ/],
+    ['the local time zone', "INSERT INTO t VALUES (datetime('2020-01-01', 'localtime'))", /would differ/],
+    [
+      'a default of the current time',
+      'CREATE TABLE d (x DEFAULT CURRENT_TIMESTAMP); INSERT INTO d DEFAULT VALUES',
+      /would differ/,
+    ],
+    [
+      'a deletion that a full-text index lacks',
+      "CREATE VIRTUAL TABLE f USING fts5(x, content=t); INSERT INTO f (f, rowid, x) VALUES ('delete', 1, 'word')",
+      /malformed|corrupt/,
+    ],
     ['a change of the stored results', 'DELETE FROM _quorate_results', /not authorized/],
   ])('with %s changes nothing, and leaves its batch intact', async (_, script, error) => {
     const { run, rows } = open();
@@ -73,6 +87,26 @@ describe('a command', () => {
     "CREATE VIRTUAL TABLE words USING fts5(text); INSERT INTO words VALUES ('tea'); SELECT * FROM words('tea')",
   ])('may run %s', async (script) => {
     expect(await open().run(CREATE, script)).toEqual([{ value: 0 }, { value: 0 }]);
+  });
+
+  it('may compute and index fixed dates', async () => {
+    const { run, rows } = open();
+    const values = "(date('2020-01-31', '+1 day')), (unixepoch('1970-01-02') / 7), (date(86400, 'unixepoch'))";
+    await run(CREATE, 'CREATE INDEX days ON t (date(x))', `INSERT INTO t VALUES ${values}`);
+    expect(new Set(rows())).toEqual(new Set(['2020-02-01', 12_342, '1970-01-02']));
+  });
+
+  it('may add a column to a strict table', async () => {
+    const script = 'CREATE TABLE s (x INT) STRICT; ALTER TABLE s ADD COLUMN y INT CHECK (y > 0)';
+    expect(await open().run(CREATE, script)).toEqual([{ value: 0 }, { value: 0 }]);
+  });
+
+  it('is refused if it prepares several statements, but may end with a comment', async () => {
+    const { run } = open(newFile(), (db, command) => db.prepare(new TextDecoder().decode(command)).run().changes);
+    expect(await run(`${CREATE}; -- é`, "INSERT INTO t VALUES ('é'); INSERT INTO t VALUES (2)")).toEqual([
+      { value: expect.any(Number) as number },
+      { error: expect.stringContaining('several statements') as string },
+    ]);
   });
 
   it('does not see the last row id of an earlier command', async () => {
@@ -115,7 +149,7 @@ describe('a snapshot', () => {
       await source.run(
         'DROP TABLE large',
         'UPDATE t SET x = x + 1',
-        'CREATE TABLE large AS SELECT randomblob(3000000)',
+        "CREATE TABLE large AS SELECT printf('%.3000000c', x) FROM t",
       );
       using other = new DatabaseSync(source.file);
       other.exec('PRAGMA wal_checkpoint');
@@ -164,6 +198,26 @@ describe('a snapshot', () => {
 });
 
 describe('the database', () => {
+  it('shows a new command to a query while another query is being iterated', async () => {
+    const { machine, run, rows } = open();
+    await run(CREATE, 'INSERT INTO t VALUES (1), (2)');
+    const { db } = machine;
+    const iterators = [db.prepare('SELECT x FROM t').iterate(), db.createTagStore().iterate`SELECT x FROM t`];
+    expect(iterators.map((iterator): unknown => iterator.next().value)).toEqual([{ x: 1 }, { x: 1 }]);
+    await run('INSERT INTO t VALUES (3)');
+    expect(rows()).toEqual([1, 2, 3]);
+  });
+
+  it.each(['BEGIN', 'SAVEPOINT s'])('refuses %s on the connection that queries share', (sql) => {
+    expect(() => open().machine.db.exec(sql)).toThrow('not authorized');
+  });
+
+  it('is named, with the remedy, if it is damaged', () => {
+    const file = newFile();
+    writeFileSync(file, Buffer.alloc(9000, 7));
+    expect(() => open(file)).toThrow(/data\.db failed on this server.*delete it/);
+  });
+
   it('deletes the results that a snapshot covers', async () => {
     const { machine, run } = open();
     await run(CREATE, '', '');

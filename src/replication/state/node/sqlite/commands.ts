@@ -5,6 +5,7 @@ import { isPromise } from '../../../../core/callback-results.ts';
 import { isError } from '../../../../core/reason.ts';
 import { RESULT_NOT_STORED } from '../../../../host/log/on-disk.ts';
 import type { CommittedCommand } from '../../../../host/log/state-machine.ts';
+import { loadSqlite, refuseIgnoredStatements, refuseNondeterminism } from './guards.ts';
 
 /**
  * What a proposal to a {@link SqliteStateMachine} resolves with: the `value` that `apply` returned, or the message of
@@ -27,15 +28,18 @@ const DETERMINISTIC_CODES = [1, 6, 18, 19, 20, 23, 25];
 
 /** The pragmas that a command may run with an argument. Others would change the connection, which is not replicated. */
 const PRAGMAS =
-  /^(user_version|application_id|defer_foreign_keys|foreign_key_(check|list)|(table|index)_(x?info|list))$/i;
+  /^(user_version|application_id|defer_foreign_keys|quick_check|foreign_key_(check|list)|(table|index)_(x?info|list))$/i;
 
 /** The pragmas that SQLite's full-text and R-tree tables read. */
 const READ_ONLY_PRAGMAS = /^(data_version|page_size)$/i;
 
-/** Loads `node:sqlite` on first use, so that the other exports of the entry work in runtimes without it. */
-export function loadSqlite(): typeof import('node:sqlite') {
-  return process.getBuiltinModule('node:sqlite');
-}
+const SQLITE_AUTH = 23;
+
+/** A full-text index contradicts its content table. A user's statements can cause that, on every member alike. */
+const SQLITE_CORRUPT_VTAB = 267;
+
+const NOT_AUTHORIZED_HINT =
+  'a command cannot use BEGIN, COMMIT, ROLLBACK, ATTACH, temporary tables, most pragmas, or names that begin with _quorate_';
 
 /**
  * Owns the connection that writes. Commands do not share a transaction, because members split the log into different
@@ -44,6 +48,7 @@ export function loadSqlite(): typeof import('node:sqlite') {
 export class CommandRunner<Value> {
   readonly #db: DatabaseSync;
   readonly #apply: (db: DatabaseSync, command: Uint8Array) => Value;
+  readonly #dateConnection: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
   /** Whose SQL the connection runs now. */
   #caller: 'runner' | 'command' | 'nobody' = 'nobody';
@@ -54,11 +59,17 @@ export class CommandRunner<Value> {
     // With these settings, a commit has no fsync. A power failure may lose the last commits, which the journal has.
     db.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 0; ${SCHEMA}`);
     db.exec('CREATE TEMP TABLE _quorate_rowid (unused)');
+    this.#dateConnection = refuseNondeterminism(db);
+    refuseIgnoredStatements(db);
     const { SQLITE_OK, SQLITE_DENY } = loadSqlite().constants;
     db.setAuthorizer((action, first, second, database) => {
       const isAllowed = this.#caller === 'command' && db.isTransaction && mayRun(action, first, second, database);
       return isAllowed || this.#caller === 'runner' ? SQLITE_OK : SQLITE_DENY;
     });
+  }
+
+  close(): void {
+    for (const db of [this.#db, this.#dateConnection]) if (db.isOpen) db.close();
   }
 
   appliedIndex(): number {
@@ -99,7 +110,7 @@ export class CommandRunner<Value> {
     } catch (error) {
       if (this.#db.isTransaction) this.#query('ROLLBACK');
       if (isLocal(error)) throw error;
-      const result = { error: isError(error) ? error.message : String(error) };
+      const result = { error: messageOf(error) };
       this.record(index, serialize(result));
       return result;
     }
@@ -148,10 +159,17 @@ function mayRun(action: number, first: string | null, second: string | null, dat
   }
 }
 
+function messageOf(error: unknown): string {
+  if (!isError(error)) return String(error);
+  const isDenied = (error as { errcode?: unknown }).errcode === SQLITE_AUTH;
+  return isDenied ? `${error.message}: ${NOT_AUTHORIZED_HINT}` : error.message;
+}
+
 /** Whether an error, or one of its causes, comes from this server's disk, memory or locks. */
 function isLocal(error: unknown, depth = 0): boolean {
   if (!isError(error) || depth > 8) return false;
   const { errcode, syscall } = error as { errcode?: unknown; syscall?: unknown };
+  if (errcode === SQLITE_CORRUPT_VTAB) return false;
   if (typeof errcode === 'number' && !DETERMINISTIC_CODES.includes(errcode & 0xff)) return true;
   return syscall !== undefined || isLocal(error.cause, depth + 1);
 }

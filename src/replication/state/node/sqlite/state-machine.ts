@@ -2,15 +2,15 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { mkdir, open, rm, writeFile, type FileHandle } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { setImmediate } from 'node:timers/promises';
 import { InvalidOptionError, QuorateError } from '../../../../core/errors.ts';
 import { checkFunction, checkOptionKeys } from '../../../../core/options.ts';
 import { isError } from '../../../../core/reason.ts';
 import { systemClock } from '../../../../core/system.ts';
-import { Lifetime } from '../../../../core/waiting/index.ts';
+import { Lifetime, soon } from '../../../../core/waiting/index.ts';
 import type { CommittedCommand, DiskStateMachine } from '../../../../host/log/state-machine.ts';
-import { CommandRunner, loadSqlite, RESULTS, SCHEMA, type SqliteResult } from './commands.ts';
+import { CommandRunner, RESULTS, SCHEMA, type SqliteResult } from './commands.ts';
 import { FileWorker } from './file-worker.ts';
+import { keepReadsCurrent, loadSqlite } from './guards.ts';
 
 /** Options of {@link sqliteStateMachine}. */
 export interface SqliteStateMachineOptions<Value> {
@@ -22,14 +22,19 @@ export interface SqliteStateMachineOptions<Value> {
    * such as a full disk must stop this node.
    *
    * `BEGIN`, `COMMIT`, `ROLLBACK`, `ATTACH`, temporary tables, pragmas that configure the connection, and names that
-   * begin with `_quorate_` fail with "not authorized". Savepoints work.
+   * begin with `_quorate_` fail with "not authorized". Savepoints work. Functions that read the clock, the time zone or
+   * random numbers fail too, even in a column's default.
    */
   readonly apply: (db: DatabaseSync, command: Uint8Array) => Value;
 }
 
 /** A state machine in a SQLite database. Made by {@link sqliteStateMachine}. */
 export interface SqliteStateMachine<Value = unknown> extends DiskStateMachine<SqliteResult<Value>>, AsyncDisposable {
-  /** A read-only connection for queries. It and its prepared statements stay valid when a snapshot is restored. */
+  /**
+   * A read-only connection for queries. It and its prepared statements stay valid when a snapshot is restored. Each
+   * query sees the latest state, so the connection has no transactions, and `iterate` reads all rows at once. For a
+   * large export, open your own read-only connection to the file.
+   */
   readonly db: DatabaseSync;
   /** Closes the database. Stop the node first. Closing twice is harmless. */
   close(): Promise<void>;
@@ -39,7 +44,8 @@ export interface SqliteStateMachine<Value = unknown> extends DiskStateMachine<Sq
  * Opens a SQLite database as the state machine of a Raft, Multi-Paxos or Zab node, with or without `withSessions`.
  * A restart applies only the commands that the database lacks. Snapshots and restores run in the background.
  *
- * @throws InvalidOptionError, also if the file has tables that no such state machine created; any error of SQLite
+ * @throws InvalidOptionError, also if the file has tables that no such state machine created
+ * @throws QuorateError with code `state-machine` if the file is damaged or locked
  */
 export function sqliteStateMachine<Value>(options: SqliteStateMachineOptions<Value>): SqliteStateMachine<Value> {
   const { file, apply } = checkOptionKeys('sqliteStateMachine', { ...options }, 'file apply');
@@ -53,11 +59,17 @@ export function sqliteStateMachine<Value>(options: SqliteStateMachineOptions<Val
       const allowed = 'a new file, or one that sqliteStateMachine created; load existing data through commands';
       throw new InvalidOptionError('file', file, allowed);
     }
-    return new SqliteMachine(resolve(file), writer, new CommandRunner(writer, apply));
+    return new SqliteMachine(resolve(file), new CommandRunner(writer, apply));
   } catch (error) {
     writer.close();
-    throw error;
+    throw error instanceof InvalidOptionError ? error : localFailure(file, error);
   }
+}
+
+function localFailure(file: string, cause: unknown): QuorateError {
+  const problem = `${file} failed on this server: ${isError(cause) ? cause.message : String(cause)}`;
+  const remedy = 'fix the cause and restart; if the file is damaged, delete it, and the journal rebuilds it';
+  return new QuorateError('state-machine', `${problem}; ${remedy}`, { cause });
 }
 
 function hasResults(db: DatabaseSync): boolean {
@@ -92,7 +104,6 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
   readonly db: DatabaseSync;
   readonly #file: string;
   readonly #restoreDirectory: string;
-  readonly #writer: DatabaseSync;
   readonly #runner: CommandRunner<Value>;
   readonly #worker: FileWorker;
   readonly #lifetime = new Lifetime('the SQLite state machine');
@@ -107,14 +118,13 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
   /** The results up to this index can be deleted; 0 once they are. */
   #discardableIndex = 0;
 
-  constructor(file: string, writer: DatabaseSync, runner: CommandRunner<Value>) {
+  constructor(file: string, runner: CommandRunner<Value>) {
     this.#file = file;
-    this.#writer = writer;
     this.#runner = runner;
     this.#worker = new FileWorker(file);
     this.#restoreDirectory = `${file}-restore`;
     rmSync(this.#restoreDirectory, { recursive: true, force: true }); // left by a crash
-    this.db = this.#openReader();
+    this.db = keepReadsCurrent(this.#openReader());
   }
 
   #openReader(): DatabaseSync {
@@ -140,9 +150,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
       try {
         return await this.#applyAll(commands);
       } catch (cause) {
-        const problem = `${this.#file} failed on this server: ${isError(cause) ? cause.message : String(cause)}`;
-        const remedy = 'fix the cause and restart; if the file is damaged, delete it, and the journal rebuilds it';
-        throw new QuorateError('state-machine', `${problem}; ${remedy}`, { cause });
+        throw localFailure(this.#file, cause);
       }
     });
   }
@@ -154,7 +162,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
     for (const command of commands) {
       results.push(this.#runner.run(command));
       if (systemClock.now() - yieldedAt < YIELD_AFTER_MS) continue;
-      await setImmediate();
+      await new Promise<void>((resume) => soon(systemClock, resume));
       yieldedAt = systemClock.now();
     }
     const index = this.#discardableIndex;
@@ -262,7 +270,8 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
     return this.#lifetime.close(async () => {
       await this.#lastWrite;
       // The writer follows the readers, since a read-only connection cannot remove the WAL.
-      for (const db of [...this.#pins, this.db, this.#writer]) if (db.isOpen) db.close();
+      for (const db of [...this.#pins, this.db]) if (db.isOpen) db.close();
+      this.#runner.close();
       this.#pins.clear();
       await this.#worker.close();
       await this.#handle?.close();
