@@ -66,6 +66,14 @@ describe.each(PROTOCOLS)('%s', (name, open) => {
       expect(restarted.node.status().members).toContain('d');
     });
 
+    it('accepts an empty journal under the id of a learner', async () => {
+      const { cluster, leader } = await running();
+      const member = { id: 'd', address: null };
+      await cluster.settled(leader.node.changeMembers({ type: 'add', member, role: 'learner' }));
+      const { node } = await startReady(cluster, 'd', { members: ['a', 'd'], join: true });
+      expect(node.status().members).toContain('d');
+    });
+
     it('does not add a removed member again when it restarts', async () => {
       const { cluster, leader } = await running();
       const options = { members: ['a', 'd'], join: true };
@@ -137,6 +145,27 @@ describe.each(PROTOCOLS)('%s', (name, open) => {
       ]);
     });
 
+    it('does not bootstrap with a new server that has only `join`', async () => {
+      const cluster = new LogCluster(open, ['a', 'b'], { rejoin: true }).stopAfterTest();
+      const starts = Promise.allSettled([cluster.start('a'), cluster.start('b', { join: true, rejoin: false })]);
+      await cluster.run(32_000);
+      expect((await starts)[0]).toMatchObject({ reason: { code: 'timeout' } });
+    });
+
+    it('opens without the other servers if `newCluster` is set', async () => {
+      const cluster = new LogCluster(open, ['a', 'b', 'c'], { rejoin: true, newCluster: true }).stopAfterTest();
+      const { node } = await cluster.settled(cluster.start('a'));
+      expect(node.status().members).toEqual(['a', 'b', 'c']);
+    });
+
+    it('opens without the other servers after a restart before the first election', async () => {
+      const cluster = new LogCluster(open, ['a', 'b', 'c'], {}).stopAfterTest();
+      await cluster.start('a');
+      await cluster.stop('a');
+      const { node } = await cluster.settled(cluster.start('a', { rejoin: true }));
+      expect(node.status().members).toEqual(['a', 'b', 'c']);
+    });
+
     it('does not bootstrap beside a running cluster whose other members are not listed', async () => {
       const cluster = await startLogCluster(open, { ids: ['a', 'b'] });
       for (const id of 'cde') await startReady(cluster, id, { members: ['a', id], join: true });
@@ -179,6 +208,20 @@ describe.each(PROTOCOLS)('%s', (name, open) => {
       const { cluster, follower } = await running({ forwardProposals: true });
       const change = cluster.get(follower).node.changeMembers({ type: 'set', voters: [], learners: [] });
       expect(await cluster.failure(change)).toMatchObject({ code: 'invalid-change', outcome: 'failed' });
+    });
+
+    it('refuses a removal that would leave no running majority', async () => {
+      const { cluster, leader, follower } = await running({ forwardProposals: true });
+      await cluster.stop(cluster.others(leader.id)[1]!);
+      const change = cluster.get(follower).node.changeMembers({ type: 'remove', member: follower });
+      expect(await cluster.failure(change)).toMatchObject({ outcome: 'failed' });
+    });
+
+    it('does not confirm that a server is no member on a leader that is cut off', async () => {
+      const { cluster, leader } = await running({ forwardProposals: true });
+      cluster.isolate(leader.id);
+      const change = leader.node.changeMembers({ type: 'remove', member: 'd' });
+      expect(await cluster.failure(change)).toMatchObject({ code: 'timeout' });
     });
 
     it('rejects when the node closes', async () => {

@@ -123,6 +123,83 @@ describe.each<[string, OpenNode, string]>([
     expect(await calls).toMatchObject([{ reason }, { reason }]);
   });
 
+  it("keeps the deadline of a deposed leader's proposal when it forwards it", async () => {
+    const { cluster, leader, node } = await start(open);
+    cluster.isolate(leader.id);
+    intercept(leader.transport, CHANNEL, () => 'unreachable');
+    const startedAt = cluster.clock.now();
+    const proposal = leader.node.propose(line('x'));
+    await cluster.settled(node.propose(line('y')));
+    cluster.rejoin(leader.id);
+    await cluster.failure(proposal);
+    expect(cluster.clock.now() - startedAt).toBeCloseTo(2000, -1);
+  });
+
+  it('keeps the deadline of a waiting proposal when its member becomes the leader', async () => {
+    const cluster = await startLogCluster(open, OPTIONS);
+    const startedAt = cluster.clock.now();
+    const proposals = cluster.ids.map((id) => cluster.get(id).node.propose(line(id)));
+    const ended = Promise.allSettled(proposals);
+    const leads = (id: NodeId): boolean => cluster.get(id).node.status().leader === id;
+    await cluster.until('a leader', () => cluster.ids.some(leads));
+    cluster.isolate(cluster.ids.find(leads)!);
+    await cluster.settled(ended);
+    expect(cluster.clock.now() - startedAt).toBeCloseTo(2000, -1);
+  });
+
+  it('does not count a finished read towards `maxPendingReads` at the next election', async () => {
+    const cluster = await startLogCluster(open, { ...OPTIONS, maxPendingReads: 1 });
+    for (const { node } of cluster.running.values()) node.read().catch(() => {});
+    const leader = await cluster.leader();
+    await cluster.run(50);
+    await cluster.stop(leader.id);
+    const { node } = cluster.get(cluster.others(leader.id)[0]!);
+    await expect(cluster.settled(node.read())).resolves.toBeUndefined();
+  });
+
+  it("resolves with the leader's result if a snapshot replaces the entry", async () => {
+    const { cluster, leader, id, node } = await start(open, { trailingEntries: 0 });
+    let isBlocked = true;
+    for (const name of LOG_CHANNELS)
+      intercept(leader.transport, name, (to, _message, send) => (isBlocked && to === id ? null : send()));
+    const proposal = node.propose(line('x'));
+    await cluster.run(20);
+    cluster.isolate(id);
+    await cluster.run(2000);
+    await cluster.settled(leader.node.snapshot());
+    isBlocked = false;
+    cluster.rejoin(id);
+    expect(await cluster.settled(proposal)).toBe('1: x');
+  });
+
+  it('refuses the waiting proposals of a member once it is removed', async () => {
+    const { cluster, leader, id, node, transport } = await start(open);
+    intercept(transport, CHANNEL, () => 'unreachable');
+    const proposal = node.propose(line('x'));
+    proposal.catch(() => {});
+    await cluster.settled(leader.node.changeMembers({ type: 'remove', member: id }));
+    expect(await cluster.failure(proposal)).toMatchObject({ code: 'not-leader', outcome: 'failed' });
+  });
+
+  it('takes a proposal on a rejoining member that applies the removal of its former member', async () => {
+    const { cluster, id } = await start(open);
+    await cluster.stop(id);
+    cluster.wipe(id);
+    const { node } = await cluster.settled(cluster.start(id, { rejoin: true }));
+    const [result] = await cluster.settled(Promise.all([node.propose(line('x')), node.ready()]));
+    expect(result).toBe('1: x');
+  });
+
+  it('resolves `drained` on an overloaded leader once it steps down', async () => {
+    const { cluster, leader } = await start(open, { [backlogOption]: 1000 });
+    cluster.isolate(leader.id);
+    for (const text of numberedLines(20, 'x'.repeat(100))) {
+      leader.node.propose(line(text)).catch(() => {});
+      await cluster.run(1);
+    }
+    await expect(cluster.settled(leader.node.drained())).resolves.toBeUndefined();
+  });
+
   it('refuses at once on a removed member', async () => {
     const { cluster, leader, id, node } = await start(open);
     await cluster.settled(leader.node.changeMembers({ type: 'remove', member: id }));

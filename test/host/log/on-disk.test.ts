@@ -1,10 +1,11 @@
-import { describe, expect, it } from 'vitest';
-import type { CommittedCommand, DiskStateMachine } from '../../../src/entries/host.ts';
+import { describe, expect, it, vi } from 'vitest';
+import type { CommittedCommand, DiskStateMachine, StateMachine } from '../../../src/entries/host.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { RaftNode, type RaftNodeOptions } from '../../../src/entries/raft.ts';
 import { MemoryJournal, MemoryStore } from '../../../src/entries/storage/memory.ts';
 import { ZabNode } from '../../../src/entries/zab.ts';
 import type { CheckpointOptions, Journal, JournalRecord } from '../../../src/core/journal.ts';
+import { skipApplied } from '../../../src/host/log/on-disk.ts';
 import { encodeSessionCommand } from '../../../src/host/sessions/session-command.ts';
 import { withSessions } from '../../../src/host/sessions/with-sessions.ts';
 import { seedNewCluster } from '../../../src/raft/leader-log/new-cluster.ts';
@@ -245,6 +246,34 @@ describe.each(PROTOCOLS)('a state machine with `appliedIndex` on %s', (protocol,
     expect(disk.contents.index).toBe(3);
   });
 
+  it('is not cleared if the cluster has no majority to remove its former member', async () => {
+    const { cluster, leader, id, disk } = await threeMembers();
+    await cluster.stop(id);
+    await cluster.stop(leader.id);
+    cluster.wipe(id);
+    await cluster.failure(cluster.start(id, { stateMachine: disk, rejoin: true }));
+    expect(disk.contents.lines).toEqual(['one']);
+  });
+
+  it('discards its results up to the index of a snapshot', async () => {
+    const { disk } = await usedMember();
+    expect(Object.values(disk.contents.results)).toEqual(['2: two']);
+  });
+
+  it('refuses a proposal in `checkCommand`', async () => {
+    const cluster = newCluster();
+    const checkCommand = (): never => {
+      throw new Error('invalid command');
+    };
+    const { node } = await start(cluster, 'a', { stateMachine: Object.assign(new Disk(), { checkCommand }) });
+    expect(await cluster.failure(node.propose(line('one')))).toMatchObject({ message: 'invalid command' });
+  });
+
+  it('is refused if `appliedIndex` returns no number', async () => {
+    const stateMachine = Object.assign(new Disk(), { appliedIndex: () => null as never });
+    await expect(newCluster().start('a', { stateMachine })).rejects.toThrow('appliedIndex must return a log index');
+  });
+
   it('applies a retry once, and refuses its result, if it has no `resultOf`', async () => {
     const [cluster, disk] = [newCluster(), without('resultOf', new Disk())];
     await start(cluster, 'a', { stateMachine: sessionsOn(disk) });
@@ -311,6 +340,33 @@ describe.each(PROTOCOLS)('a state machine with `appliedIndex` on %s', (protocol,
       await cluster.run(50);
       expect(later.contents.lines).toEqual(['one', 'two', 'new']);
     });
+  });
+});
+
+describe('`skipApplied`', () => {
+  const commands = ['one', 'two'].map((text, at) => ({ index: at + 1, data: line(text) }));
+  const wrap = (disk: Disk) => skipApplied(disk) as Required<StateMachine<string>>;
+
+  it('skips the commands that a restored snapshot has from after its start', async () => {
+    const [ahead, target] = [new Disk(), new Disk()];
+    ahead.apply(commands);
+    const source = wrap(Object.assign(new Disk(), { snapshot: () => ahead.snapshot() }));
+    await source.apply(commands.slice(0, 1));
+    const machine = wrap(target);
+    await machine.restore(streamOf(await Array.fromAsync(source.snapshot())));
+    await machine.apply(commands.slice(1));
+    expect(target.contents.lines).toEqual(['one', 'two']);
+  });
+
+  it('has a frozen snapshot only if the state machine declares one', () => {
+    const disks = [new Disk(), Object.assign(new Disk(), { snapshotIsFrozen: true })];
+    expect(disks.map((disk) => wrap(disk).snapshotIsFrozen)).toEqual([false, true]);
+  });
+
+  it('passes `restoredFromBackup` on to the state machine', async () => {
+    const restoredFromBackup = vi.fn();
+    await wrap(Object.assign(new Disk(), { restoredFromBackup })).restoredFromBackup(100);
+    expect(restoredFromBackup).toHaveBeenCalledExactlyOnceWith(100);
   });
 });
 

@@ -1,4 +1,4 @@
-import { cpSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -115,6 +115,30 @@ describe('a command', () => {
     expect(rows().toSorted()).toEqual([0, 7]);
   });
 
+  it('has its error stored as its result', async () => {
+    const { machine, run } = open();
+    const [result] = await run('NONSENSE');
+    expect(machine.resultOf!(1)).toEqual(result);
+  });
+
+  it('cannot write after it has caught a conflict that rolled it back', async () => {
+    const { run, rows } = open(newFile(), (db, command) => {
+      try {
+        return runScript(db, command);
+      } catch {
+        return db.exec('INSERT INTO t VALUES (2)');
+      }
+    });
+    await run(CREATE, 'INSERT INTO t VALUES (1)', 'INSERT OR ROLLBACK INTO t VALUES (1)');
+    expect(rows()).toEqual([1]);
+  });
+
+  it('fails the state machine if a system call in `apply` fails', async () => {
+    const file = newFile();
+    const { run } = open(file, () => readFileSync(`${file}-missing`));
+    await expect(run('')).rejects.toMatchObject({ code: 'state-machine' });
+  });
+
   it('is rolled back if `apply` is async', async () => {
     const { run, rows } = open(newFile(), async (db, command) => runScript(db, command));
     expect(await run(CREATE)).toEqual([{ error: 'apply must not be async' }]);
@@ -180,6 +204,41 @@ describe('a snapshot', () => {
     expect(rows()).toEqual([1]);
   });
 
+  it('is refused, and changes nothing, if it is a database from elsewhere', async () => {
+    const [{ machine, run, rows }, foreign] = [open(), newFile()];
+    await run(CREATE, 'INSERT INTO t VALUES (1)');
+    using other = new DatabaseSync(foreign);
+    other.exec(CREATE);
+    await expect(machine.restore(Readable.from([readFileSync(foreign)]))).rejects.toThrow(/not written by/);
+    expect(rows()).toEqual([1]);
+  });
+
+  it('fails if an unfinished query keeps commands out of the file', async () => {
+    const { file, run, snapshot } = open();
+    await run(CREATE);
+    using reader = new DatabaseSync(file, { readOnly: true });
+    reader.exec('BEGIN; SELECT x FROM t');
+    await run('INSERT INTO t VALUES (1)');
+    await expect(snapshot().next()).rejects.toThrow(/unfinished query/);
+  });
+
+  it('has the commands that followed an earlier snapshot', async () => {
+    const [source, target] = [open(), open()];
+    await source.run(CREATE);
+    await Array.fromAsync(source.snapshot());
+    await source.run('INSERT INTO t VALUES (1)');
+    await target.machine.restore(source.snapshot());
+    expect(target.rows()).toEqual([1]);
+  });
+
+  it('fails if the database closes while a chunk is read', async () => {
+    const { machine, run, snapshot } = open();
+    await run(CREATE, LARGE);
+    const chunks = snapshot();
+    await chunks.next();
+    await expect(Promise.all([chunks.next(), machine.close()])).rejects.toMatchObject({ code: 'closed' });
+  });
+
   it('leaves the old database whole after a crash during its restore', async () => {
     const [source, target, crashed] = [open(), open(), newFile()];
     await source.run(CREATE, LARGE);
@@ -238,6 +297,35 @@ describe('the database', () => {
     await machine.clear!();
     expect(machine.appliedIndex()).toBe(0);
     expect(await run(CREATE)).toEqual([{ value: 0 }]);
+  });
+
+  it('keeps its applied index if results are discarded up to it', async () => {
+    const { machine, run } = open();
+    machine.discardResults!(1);
+    await run(CREATE);
+    expect(machine.appliedIndex()).toBe(1);
+  });
+
+  it('keeps new results at indexes that were discarded before `clear`', async () => {
+    const { machine, run } = open();
+    await run(CREATE);
+    machine.discardResults!(1);
+    await machine.clear!();
+    await run(CREATE, '');
+    expect(machine.resultOf!(1)).toEqual({ value: 0 });
+  });
+
+  it('raises its applied index in `restoredFromBackup`', async () => {
+    const { machine } = open();
+    await machine.restoredFromBackup!(100);
+    expect(machine.appliedIndex()).toBe(100);
+  });
+
+  it('finishes a running write before it closes', async () => {
+    const { machine } = open();
+    const cleared = machine.clear!();
+    await Promise.resolve();
+    await expect(Promise.all([cleared, machine.close()])).resolves.toEqual([undefined, undefined]);
   });
 
   it('cannot be changed through `db`', () => {
