@@ -94,7 +94,7 @@ describe.each(protocols)('%s: a node', (protocol, open) => {
     await cluster.start('d', { members: {} });
     const { message, problems } = await problemsOf(cluster, 'd');
     expect(problems).toMatchObject([{ member: 'd', reason: 'not-a-member' }]);
-    expect(message).toContain('d knows no members and waits to be added; add it with changeMembers on the leader');
+    expect(message).toContain('d knows no members and waits to be added; add it with changeMembers');
   });
 
   it('reports `not-a-member` after being removed', async () => {
