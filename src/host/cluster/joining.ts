@@ -56,8 +56,8 @@ export async function hasHistory(journal: Journal, group: string): Promise<boole
 }
 
 /**
- * Removes the member's previous incarnation, if the cluster lists one. Afterwards no decision depends on its lost votes
- * or acknowledgements. The member's node must not run before that.
+ * Removes the member's previous incarnation, if the cluster lists one. Call this before opening the member's node, so
+ * that no decision depends on the votes and acknowledgements that the member has lost.
  *
  * @throws QuorateError with code `member-running` while a member with that id is running; the errors of `changeMembers`
  */

@@ -44,7 +44,7 @@ export interface SqliteStateMachine<Value = unknown> extends DiskStateMachine<Sq
  * Opens a SQLite database as the state machine of a Raft, Multi-Paxos or Zab node, with or without `withSessions`.
  * A restart applies only the commands that the database lacks. Snapshots and restores run in the background.
  *
- * @throws InvalidOptionError, also if the file has tables that no such state machine created
+ * @throws InvalidOptionError if `file` is not a path, or is an existing database of another program
  * @throws QuorateError with code `state-machine` if the file is damaged or locked
  */
 export function sqliteStateMachine<Value>(options: SqliteStateMachineOptions<Value>): SqliteStateMachine<Value> {
