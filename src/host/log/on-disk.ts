@@ -112,8 +112,8 @@ class OnDiskMachine<Result> implements StateMachine<Result> {
   async #replay(skipped: readonly CommittedCommand[], fresh: readonly CommittedCommand[]): Promise<Result[]> {
     const machine = this.#machine;
     const stored: Result[] = [];
-    for (const { index } of skipped)
-      stored.push((machine.resultOf === undefined ? RESULT_NOT_STORED : await machine.resultOf(index)) as Result);
+    for (const { index, data } of skipped)
+      stored.push((machine.resultOf === undefined ? RESULT_NOT_STORED : await machine.resultOf(index, data)) as Result);
     if (fresh.length === 0) return stored;
     const results = await this.apply(fresh);
     requireResults(results, fresh);

@@ -150,8 +150,10 @@ export interface DiskStateMachine<Result = unknown> extends StateMachine<Result>
    * Returns the original result of a command that the node skips, for `withSessions`. Store results
    * like the applied index. Without this method, a command is still applied only once, but its retry after a restart
    * may reject with `result-not-kept`.
+   *
+   * @param command - the bytes in the log. Throw if you applied other bytes at this index: the state is from another log
    */
-  resultOf?(index: number): Result | Promise<Result>;
+  resultOf?(index: number, command: Uint8Array): Result | Promise<Result>;
   /** Reports that a stored snapshot covers `index`, so `resultOf` needs only later results. */
   discardResults?(index: number): void;
   /**

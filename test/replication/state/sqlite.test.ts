@@ -118,7 +118,7 @@ describe('a command', () => {
   it('has its error stored as its result', async () => {
     const { machine, run } = open();
     const [result] = await run('NONSENSE');
-    expect(machine.resultOf!(1)).toEqual(result);
+    expect(machine.resultOf!(1, Buffer.from('NONSENSE'))).toEqual(result);
   });
 
   it('cannot write after it has caught a conflict that rolled it back', async () => {
@@ -257,6 +257,34 @@ describe('a snapshot', () => {
 });
 
 describe('the database', () => {
+  it("stops the node if it has another cluster's command at an index of the journal", async () => {
+    const [own, foreign] = [newFile(), newFile()];
+    const start = async (file: string, journalOf: string) => {
+      const journal = await openFileJournal({ directory: `${journalOf}.log`, cluster: 'test', node: 'a' });
+      const { machine: stateMachine } = open(file);
+      const transport = new MemoryNetwork().transport('a');
+      const node = await RaftNode.open({ transport, journal, stateMachine, members: ['a'] });
+      const failed = new Promise((resolve) => node.on('failed', resolve));
+      const close = () => node.close().then(() => Promise.all([stateMachine.close(), journal.close()]));
+      return { node, failed, close };
+    };
+    for (const [file, value] of [
+      [own, 1],
+      [foreign, 2],
+    ] as const) {
+      const { node, close } = await start(file, file);
+      await node.propose(Buffer.from(`${CREATE}; INSERT INTO t VALUES (${value})`));
+      await close();
+    }
+    const { node, failed, close } = await start(foreign, own);
+    const result = await node.ready().then(
+      () => 'ready',
+      () => failed,
+    );
+    await close();
+    expect(result).toMatchObject({ cause: { code: 'journal-mismatch' } });
+  });
+
   it('shows a new command to a query while another query is being iterated', async () => {
     const { machine, run, rows } = open();
     await run(CREATE, 'INSERT INTO t VALUES (1), (2)');
@@ -312,7 +340,7 @@ describe('the database', () => {
     machine.discardResults!(1);
     await machine.clear!();
     await run(CREATE, '');
-    expect(machine.resultOf!(1)).toEqual({ value: 0 });
+    expect(machine.resultOf!(1, Buffer.from(CREATE))).toEqual({ value: 0 });
   });
 
   it('raises its applied index in `restoredFromBackup`', async () => {

@@ -2,8 +2,9 @@
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 import { deserialize, serialize } from 'node:v8';
 import { isPromise } from '../../../../core/callback-results.ts';
+import { crc32 } from '../../../../core/crc32.ts';
 import { isError } from '../../../../core/reason.ts';
-import { RESULT_NOT_STORED } from '../../../../host/log/on-disk.ts';
+import { foreignStateError, RESULT_NOT_STORED } from '../../../../host/log/on-disk.ts';
 import type { CommittedCommand } from '../../../../host/log/state-machine.ts';
 import { loadSqlite, refuseIgnoredStatements, refuseNondeterminism } from './guards.ts';
 
@@ -15,10 +16,10 @@ export type SqliteResult<Value> =
   | { readonly value: Value; readonly error?: undefined }
   | { readonly error: string; readonly value?: undefined };
 
-/** The table of results. Its highest index is the applied index, so its last row is never deleted. */
+/** The table of results, with a checksum of each command. Its highest index is the applied index, so its last row is never deleted. */
 export const RESULTS = '_quorate_results';
 
-export const SCHEMA = `CREATE TABLE IF NOT EXISTS ${RESULTS} (log_index INTEGER PRIMARY KEY, result BLOB)`;
+export const SCHEMA = `CREATE TABLE IF NOT EXISTS ${RESULTS} (log_index INTEGER PRIMARY KEY, checksum INTEGER, result BLOB)`;
 
 /** How many old results are deleted at a time: more than a batch adds. */
 const DISCARD_ROWS = 2000;
@@ -76,8 +77,12 @@ export class CommandRunner<Value> {
     return Number(this.#query(`SELECT max(log_index) AS last FROM ${RESULTS}`)?.['last']);
   }
 
-  resultOf(index: number): SqliteResult<Value> {
-    const bytes = this.#query(`SELECT result FROM ${RESULTS} WHERE log_index = ?`, index)?.['result'];
+  /** @throws QuorateError with code `journal-mismatch` if another command was applied at this index */
+  resultOf(index: number, command: Uint8Array): SqliteResult<Value> {
+    const row = this.#query(`SELECT checksum, result FROM ${RESULTS} WHERE log_index = ?`, index);
+    if (row !== undefined && row['checksum'] !== crc32(command))
+      throw foreignStateError(this.appliedIndex(), `its command at index ${index} is not the journal's`);
+    const bytes = row?.['result'];
     return (bytes instanceof Uint8Array ? deserialize(bytes) : RESULT_NOT_STORED) as SqliteResult<Value>;
   }
 
@@ -93,8 +98,8 @@ export class CommandRunner<Value> {
   }
 
   /** Raises the applied index, and stores the result of the command there. */
-  record(index: number, result: Uint8Array | null): void {
-    this.#query(`INSERT INTO ${RESULTS} VALUES (?, ?)`, index, result);
+  record(index: number, checksum: number | null = null, result: Uint8Array | null = null): void {
+    this.#query(`INSERT INTO ${RESULTS} VALUES (?, ?, ?)`, index, checksum, result);
   }
 
   /** @throws an error that other members may not get */
@@ -104,14 +109,14 @@ export class CommandRunner<Value> {
       // Resets `last_insert_rowid()` and `changes()`, which would otherwise differ on a member that has restarted.
       this.#query('REPLACE INTO _quorate_rowid (rowid) VALUES (0)');
       const result = { value: this.#callApply(data) };
-      this.record(index, serialize(result));
+      this.record(index, crc32(data), serialize(result));
       this.#query('COMMIT');
       return result;
     } catch (error) {
       if (this.#db.isTransaction) this.#query('ROLLBACK');
       if (isLocal(error)) throw error;
       const result = { error: messageOf(error) };
-      this.record(index, serialize(result));
+      this.record(index, crc32(data), serialize(result));
       return result;
     }
   }

@@ -136,9 +136,9 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
     return this.#runner.appliedIndex();
   }
 
-  resultOf(index: number): SqliteResult<Value> {
+  resultOf(index: number, command: Uint8Array): SqliteResult<Value> {
     this.#lifetime.requireOpen();
-    return this.#runner.resultOf(index);
+    return this.#runner.resultOf(index, command);
   }
 
   discardResults(index: number): void {
@@ -263,7 +263,7 @@ class SqliteMachine<Value> implements SqliteStateMachine<Value> {
   }
 
   restoredFromBackup(index: number): Promise<void> {
-    return this.#write(() => this.#runner.record(index, null));
+    return this.#write(() => this.#runner.record(index));
   }
 
   close(): Promise<void> {
