@@ -1,4 +1,4 @@
-import { createServer, type Server, type Socket } from 'node:net';
+import { connect, createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import type { PeerProblemReason } from '../../src/entries/core.ts';
 import { RaftNode } from '../../src/entries/raft.ts';
@@ -76,9 +76,11 @@ const identities = {
 
 describe('ready() diagnostics for an unreachable TCP member', () => {
   it('reports `never-up` when a member has never listened at its address', async () => {
-    const b = await bench.node('b');
-    const { address } = b;
-    await b.close();
+    // The port of an open client socket refuses connections. A closed server's port could go to another listener.
+    const { promise: clientPort, resolve } = Promise.withResolvers<number>();
+    const server = await startPlainServer((socket) => resolve(socket.remotePort!));
+    connect(Number(server.split(':')[1]), '127.0.0.1').on('error', () => {});
+    const address = `127.0.0.1:${await clientPort}`;
     const node = await openMember(await bench.node('a'), address);
     await spinUntil(() => node.status().problems[0]?.message.includes('listens') === true, 'a refused connection');
     expect(await readyErrorMessage(node, 'never-up')).toContain(
