@@ -1,21 +1,18 @@
 import { meaningOf } from '../../core/error-meaning.ts';
-import { InvalidOptionError, isQuorateError, QuorateError, TimeoutError } from '../../core/errors.ts';
+import { InvalidOptionError, isQuorateError, TimeoutError } from '../../core/errors.ts';
 import { asRefusal } from '../../core/interruption.ts';
 import { checkLiveList, checkNumber, checkOptionKeys } from '../../core/options.ts';
 import { withUnknownOutcome } from '../../core/outcome.ts';
 import type { Transport } from '../../core/transport.ts';
-import { backOffMs, withAnySignal, withTimeout, Lifetime } from '../../core/waiting/index.ts';
-import { MemberAddresses } from '../../host/driver/member-addresses.ts';
-import { decodeOutput, decodeValue, encodeOutput, encodeValue, messagePack } from '../../traffic/rpc/codecs.ts';
+import { backOffMs, withAnySignal, Lifetime } from '../../core/waiting/index.ts';
 import type { CheckedOutputOf, InputOf, Methods, ServiceDefinition } from '../../traffic/rpc/contract.ts';
-import { Endpoint } from '../../traffic/rpc/endpoint.ts';
 import { markCallError } from '../../traffic/rpc/errors.ts';
 import type { Middleware } from '../../traffic/rpc/middleware.ts';
 import type { CallOptions, OutgoingCall } from '../../traffic/rpc/outgoing-call.ts';
 import { serviceClient, type ClientSettings } from '../../traffic/rpc/service-client.ts';
-import type { CallBody } from '../../traffic/rpc/wire.ts';
+import { OWNER_BACKOFF, OwnerRequests } from './owner-requests.ts';
 import { checkUnary, KEY_FIELD } from './service.ts';
-import type { ShardOwner, Shards } from './shards.ts';
+import type { Shards } from './shards.ts';
 
 /** Options of {@link shardClient}. */
 export interface ShardClientOptions {
@@ -44,31 +41,20 @@ export type KeyedClient<M extends Methods> = {
   ) => Promise<CheckedOutputOf<M[Name]>>;
 };
 
-/** The backoff between attempts at the same owner. A new owner is tried immediately. */
-const BACKOFF = { backoffMs: 10, maxBackoffMs: 500 };
-
 /** The maximum number of attempts of an idempotent call that may have reached a handler. */
 const MAX_ATTEMPTS = 3;
-
-/** How long an answer may still take once its owner has lost the shard. A running owner has sent it by then. */
-const LATE_ANSWER_MS = 2000;
 
 /** Sends each call to the owner of its key. Made by {@link shardClient}. */
 export class ShardClient implements AsyncDisposable {
   readonly #shards: Shards;
-  readonly #id: string;
-  readonly #endpoint: Endpoint;
+  readonly #owners: OwnerRequests;
   readonly #settings: ClientSettings;
   readonly #lifetime = new Lifetime('the shard client');
-  /** For each shard, the owner that was called last, and the controller that ends the calls to it. */
-  readonly #called = new Map<number, { readonly token: ShardOwner['token']; readonly lost: AbortController }>();
-  readonly #statuses: ReturnType<Shards['watch']>;
 
   /** @internal */
   constructor(shards: Shards, options: ShardClientOptions) {
     const { transport, timeoutMs = 30_000 } = options;
     checkOptionKeys('shardClient', options, 'transport middleware timeoutMs');
-    this.#id = transport.id;
     if (shards.owns && shards.id !== transport.id)
       throw new InvalidOptionError('id of the shards', shards.id, `the id of the transport, ${transport.id}`);
     this.#settings = {
@@ -77,10 +63,7 @@ export class ShardClient implements AsyncDisposable {
       send: (input, call) => this.#send(input, call),
     };
     this.#shards = shards;
-    this.#endpoint = Endpoint.of(transport, shards.clock);
-    this.#endpoint.addClient(this);
-    this.#statuses = shards.watch();
-    void this.#dialMembers(new MemberAddresses(transport));
+    this.#owners = new OwnerRequests(shards, transport);
   }
 
   /** Returns a function for each method of a service. Call it once, and keep the result. @throws InvalidOptionError */
@@ -94,51 +77,16 @@ export class ShardClient implements AsyncDisposable {
   }
 
   /**
-   * Called when a server announces its shutdown. Does nothing, since only the store decides where calls go.
-   *
-   * @internal
-   */
-  serverLeaves(): void {}
-
-  /**
    * Closes the client, and rejects the calls that wait for an owner. The `Shards` object stays open. Closing twice is
    * harmless.
    */
   close(): Promise<void> {
-    return this.#lifetime.close(async () => {
-      await this.#statuses.return?.();
-      await this.#endpoint.removeClient(this);
-    });
+    return this.#lifetime.close(() => this.#owners.close());
   }
 
   /** The same as {@link ShardClient.close}. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
-  }
-
-  /** Keeps the transport's peer addresses in step with the members of the shard set. */
-  async #dialMembers(addresses: MemberAddresses): Promise<void> {
-    for await (const { members, owners } of this.#statuses) {
-      // Include the owners, since a leaving member still owns shards.
-      const all = new Map(
-        [...owners, ...members].flatMap((member) => (member === null ? [] : [[member.id, member.address]])),
-      );
-      addresses.add(Array.from(all, ([id, address]) => ({ id, address, role: 'voter' })));
-      addresses.keep([...all.keys()]);
-      for (const shard of this.#called.keys()) this.#endCallsIfMoved(shard);
-    }
-    addresses.close();
-  }
-
-  /** Ends the calls to a shard's former owner. If its host has vanished, no connection error would end them. */
-  #endCallsIfMoved(shard: number): void {
-    const called = this.#called.get(shard);
-    if (called === undefined || called.token === this.#shards.currentOwner(shard)?.token) return;
-    this.#called.delete(shard);
-    const message = `the owner of shard ${shard} has lost it without answering; retry only if the call is idempotent`;
-    this.#shards.clock.after(LATE_ANSWER_MS, () =>
-      called.lost.abort(new QuorateError('shard-moved', message, { outcome: 'unknown' })),
-    );
   }
 
   async #send(input: unknown, call: OutgoingCall): Promise<unknown> {
@@ -161,13 +109,14 @@ export class ShardClient implements AsyncDisposable {
         const owner = await wait(() => shards.currentOwner(shard), Infinity);
         if (owner === undefined) throw shards.noOwnerError(shard, call.timeoutMs);
         try {
-          return await this.#request(owner, input ?? null, call, remainingMs());
+          const request = { head: call.head.with(call.metadata), input: input ?? null, signal: call.signal };
+          return await this.#owners.send(shard, owner, request, remainingMs());
         } catch (cause) {
           if (!isQuorateError(cause) || cause === call.signal?.reason) throw cause;
           if (cause.outcome === 'unknown') uncertainAttempts++;
           if (!mayRepeat(cause, call.idempotent && uncertainAttempts < MAX_ATTEMPTS)) throw cause;
           const hasMoved = (): true | undefined => shards.currentOwner(shard)?.token !== owner.token || undefined;
-          await wait(hasMoved, backOffMs(BACKOFF, failures, shards.random));
+          await wait(hasMoved, backOffMs(OWNER_BACKOFF, failures, shards.random));
           if (remainingMs() <= 0)
             throw new TimeoutError(`the owner of shard ${shard}`, call.timeoutMs, { outcome: 'failed', cause });
         }
@@ -176,34 +125,6 @@ export class ShardClient implements AsyncDisposable {
       markCallError(error);
       throw uncertainAttempts > 0 && error !== call.signal?.reason ? withUnknownOutcome(error) : error;
     }
-  }
-
-  /**
-   * Calls the owner. A local owner is called directly, since a transport cannot reach its own node. Values are still
-   * copied, so that callers share no memory with handlers.
-   */
-  async #request(owner: ShardOwner, input: unknown, call: OutgoingCall, remainingMs: number): Promise<unknown> {
-    const { signal, metadata } = call;
-    const timeoutMs = Math.min(Math.max(1, Math.ceil(remainingMs)), Number.MAX_SAFE_INTEGER);
-    const head = call.head.with(metadata);
-    if (owner.id !== this.#id) {
-      const body: CallBody = [head, input, timeoutMs];
-      this.#endCallsIfMoved(owner.shard);
-      const { lost } = this.#called.getOrInsertComputed(owner.shard, () => ({
-        token: owner.token,
-        lost: new AbortController(),
-      }));
-      return withAnySignal([signal, lost.signal], (either) =>
-        this.#endpoint.requests.request(owner.id, body, { timeoutMs, signal: either }),
-      );
-    }
-    const path = `${call.service}/${call.method}`;
-    const copy = decodeValue(messagePack, encodeValue(messagePack, input));
-    const output = await withTimeout({ clock: this.#shards.clock, timeoutMs, signal, what: path }, (callSignal) => {
-      const incoming = { from: this.#id, metadata: { ...metadata }, timeoutMs, caller: { signal: callSignal } };
-      return this.#endpoint.server.answerBy((value) => encodeOutput(messagePack, value), path, copy, incoming);
-    });
-    return decodeOutput(messagePack, output);
   }
 }
 

@@ -26,6 +26,11 @@ export interface ShardMemberRecord extends ShardMember {
   readonly prefers?: Preferences | undefined;
 }
 
+/** The value of a shard's key. The token is the key's revision. */
+export interface ListedOwner extends ShardMemberRecord {
+  readonly token: bigint;
+}
+
 /** The stored name of the hash that {@link shardOf} uses, so that a later version can keep or reject it. */
 export const HASH = 'murmur3';
 
@@ -81,7 +86,7 @@ export class ShardView {
   /** The live members, keyed by their per-session id (`term`). */
   readonly members = new Map<string, ShardMemberRecord & { readonly revision: bigint }>();
   /** The owner of each shard. */
-  readonly owners = new Map<number, ShardMemberRecord & { readonly token: bigint }>();
+  readonly owners = new Map<number, ListedOwner>();
   layout: string | undefined;
   readonly #prefix: string;
 

@@ -14,7 +14,7 @@ import {
   withTimeout,
   Lifetime,
 } from '../../core/waiting/index.ts';
-import { addWork } from '../../core/waiting/work.ts';
+import { addWork, DRAIN_MS } from '../../core/waiting/work.ts';
 import type { CallOptions } from '../../host/requests/call-options.ts';
 import { RequestError } from '../../host/requests/request.ts';
 import { warnerFor, createStoreReporter } from '../coordination/background.ts';
@@ -24,7 +24,7 @@ import { checkTtl } from '../coordination/session.ts';
 import type { CoordinationStore } from '../coordination/store.ts';
 import { backgroundRetryOptions, retryCall, signalOf } from '../coordination/waits.ts';
 import { checkLabel } from '../engine-client/strings.ts';
-import { agreeOnLayout, shardOf, ShardView, type ShardMember } from './layout.ts';
+import { agreeOnLayout, shardOf, ShardView, type ListedOwner, type ShardMember } from './layout.ts';
 import type { ShardOwnership, OwnedShard } from './ownership.ts';
 import { followStore, SessionMembership, type MembershipSettings } from './term.ts';
 import { Waiters } from './waiters.ts';
@@ -142,7 +142,7 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
   checkOptionKeys('openShards', options, keys);
   const owns = options.owns ?? true;
   if (owns) requireFencing(store, options.unsafe === true);
-  const { name, run = () => {}, drainMs = 8000, id = randomLabel(store), address } = options;
+  const { name, run = () => {}, drainMs = DRAIN_MS, id = randomLabel(store), address } = options;
   const { clock } = store;
   const settings = {
     store,
@@ -206,8 +206,7 @@ export class Shards implements AsyncDisposable {
     this.#settings = { ...settings, changed: () => this.#notifyChange() };
     const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
       await handlersEnded;
-      this.#isDraining = true;
-      await this.#membership?.drain();
+      await this.drain();
     };
     const release = addWork({ kind: 'background', owner: settings.store, drain });
     this.#running = holdProcessUntil(settings.clock, this.#run(ttlMs)).finally(release);
@@ -309,12 +308,29 @@ export class Shards implements AsyncDisposable {
    * @internal
    */
   currentOwner(shard: number): ShardOwner | undefined {
-    const owner = this.#settings.view.owners.get(shard);
-    if (owner === undefined || owner.term === '') return undefined;
+    const owner = this.listedOwner(shard);
+    if (owner === undefined) return undefined;
     const { id, address, token, term } = owner;
     const isLocal = this.owned(shard)?.token === token;
     const pointsToSelf = term === this.#membership?.record.term || (address !== null && address === this.#address);
     return pointsToSelf && !isLocal ? undefined : { id, address, shard, token, isLocal };
+  }
+
+  /** The owner of a shard according to the store, even if it is handing the shard over or has crashed. @internal */
+  listedOwner(shard: number): ListedOwner | undefined {
+    const owner = this.#settings.view.owners.get(shard);
+    return owner?.term === '' ? undefined : owner;
+  }
+
+  /** Whether any process takes shards. @internal */
+  get hasMembers(): boolean {
+    return this.#settings.view.members.size > 0;
+  }
+
+  /** Hands all shards over and takes no more, but keeps following the owners. @internal */
+  async drain(): Promise<void> {
+    this.#isDraining = true;
+    await this.#membership?.drain();
   }
 
   /** Counts a failure that `run` has caught, as if it had thrown. @internal */

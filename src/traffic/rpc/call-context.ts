@@ -68,7 +68,11 @@ export interface ArrivedCall {
   /** The caller's timeout in milliseconds; `Infinity` for none. */
   readonly timeoutMs: number;
   /** Holds the caller's signal, which may be created lazily. */
-  readonly caller: { readonly signal: AbortSignal };
+  readonly caller: {
+    readonly signal: AbortSignal;
+    /** The same as `signal.aborted`, without creating the signal. @internal */
+    readonly aborted?: boolean;
+  };
   /** The call's streams, if the caller opened any. */
   readonly streams?: ServedStreams;
   /** Where handlers put response metadata, if the protocol can send it. */
@@ -357,9 +361,10 @@ export class ServedCall implements CallContext, ObservableCall {
     return abortErrorOf(this);
   }
 
-  /** Whether the caller has stopped waiting. Avoid it on the hot path, because it creates a signal. */
+  /** Whether the caller has stopped waiting. Over HTTP and gRPC this creates a signal, which is slow. */
   get isAbandoned(): boolean {
-    return this.#call.caller.signal.aborted || this.hasExpired || this.#callerRemainingMs <= 0;
+    const { caller } = this.#call;
+    return (caller.aborted ?? caller.signal.aborted) || this.hasExpired || this.#callerRemainingMs <= 0;
   }
 
   /** The error that the caller saw when it stopped waiting. */

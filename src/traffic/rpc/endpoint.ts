@@ -18,7 +18,7 @@ import { Streams } from './streams/streams.ts';
 import { guardCalls } from './transport-guard.ts';
 import { WaitingReplies, type UnsentReason } from './waiting-replies.ts';
 
-/** The name of the transport channel that carries all RPC calls. */
+/** The name of the transport channel that carries the calls of `rpcClient`. */
 const CHANNEL = 'rpc';
 
 /** The request with which a server notifies its clients that it is shutting down. */
@@ -31,11 +31,12 @@ interface Client {
 
 declare module '../../host/driver/transport-state.ts' {
   interface TransportState {
-    rpcEndpoint?: Endpoint | undefined;
+    /** By the name of their channel. */
+    rpcEndpoints?: Map<string, Endpoint>;
   }
 }
 
-/** The RPC state of one transport, for incoming and outgoing calls. One server and any number of clients share it. */
+/** The RPC state of one channel, for incoming and outgoing calls. One server and any number of clients share it. */
 export class Endpoint {
   readonly requests: ChannelRequests;
   readonly #lifetime = new Lifetime('the RPC endpoint');
@@ -44,16 +45,18 @@ export class Endpoint {
   /** The limit on the open calls of the server. Set by `serve`. */
   limit!: CallLimit;
   readonly #transport: Transport;
+  readonly #channel: string;
   readonly #clock: Clock;
   readonly #clients = new Set<Client>();
   #server: RpcServer | null = null;
   #streams: Streams | null = null;
   #queuedReplies: WaitingReplies | null = null;
 
-  private constructor(transport: Transport, clock: Clock) {
+  private constructor(transport: Transport, clock: Clock, channel: string) {
     this.#transport = transport;
+    this.#channel = channel;
     this.#clock = clock;
-    this.requests = new ChannelRequests(transport.channel(CHANNEL), {
+    this.requests = new ChannelRequests(transport.channel(channel), {
       clock,
       handler: (body, context) => this.#answer(body, context),
       onError: () => {}, // the RPC server has already reported the error and its cause
@@ -65,8 +68,9 @@ export class Endpoint {
   }
 
   /** Returns the endpoint of a transport, and creates it on first use. */
-  static of(transport: Transport, clock: Clock): Endpoint {
-    return (transportStateOf(transport).rpcEndpoint ??= new Endpoint(transport, clock));
+  static of(transport: Transport, clock: Clock, channel = CHANNEL): Endpoint {
+    const endpoints = (transportStateOf(transport).rpcEndpoints ??= new Map<string, Endpoint>());
+    return endpoints.getOrInsertComputed(channel, () => new Endpoint(transport, clock, channel));
   }
 
   /**
@@ -81,7 +85,7 @@ export class Endpoint {
     }
     this.#server = server;
     this.limit = limit;
-    guardCalls(this.#transport.channel(CHANNEL));
+    guardCalls(this.#transport.channel(this.#channel));
   }
 
   /** The server that listens on this transport. @throws RequestError with code `not-served` if there is no server */
@@ -110,8 +114,8 @@ export class Endpoint {
   async removeClient(client: Client): Promise<void> {
     this.#clients.delete(client);
     if (this.#clients.size > 0 || this.#server !== null) return;
-    const state = transportStateOf(this.#transport);
-    if (state.rpcEndpoint === this) state.rpcEndpoint = undefined;
+    const endpoints = transportStateOf(this.#transport).rpcEndpoints!;
+    if (endpoints.get(this.#channel) === this) endpoints.delete(this.#channel);
     this.#streams?.stop();
     await this.#lifetime.close(() => this.requests.close());
   }
@@ -122,7 +126,7 @@ export class Endpoint {
    * @throws QuorateError with code `not-supported` if the transport does not keep messages in order
    */
   get streams(): Streams {
-    return (this.#streams ??= new Streams(this.#transport, this.#clock));
+    return (this.#streams ??= new Streams(this.#transport, this.#clock, this.#channel));
   }
 
   /** Sends the output of a call that came on this transport. */

@@ -93,7 +93,7 @@ function errorOfHandler(error: QuorateError): QuorateError {
   return isErrorClass(error, 'RequestError') ? afterUserCode(error) : withUnknownOutcome(error);
 }
 
-const REMEDY = 'the option onError of rpcServer gets the reason';
+const REMEDY = "the server's option onError gets the reason";
 
 function nestedFailure(code: string): string {
   return `a nested call failed (${code}); ${REMEDY}`;

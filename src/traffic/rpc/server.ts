@@ -199,9 +199,14 @@ export class RpcServer implements AsyncDisposable {
    */
   listen(transport: Transport, options: ListenOptions = {}): void {
     const { maxCalls } = checkOptionKeys('listen', options, 'maxCalls', this.warner);
+    this.listenOn(transport, maxCalls);
+  }
+
+  /** Like `listen`, on any channel. @internal */
+  listenOn(transport: Transport, maxCalls: number | undefined, channel?: string): void {
     const limit = new CallLimit(maxCalls, this.memory, CALL_BYTES);
     this.#lifetime.requireOpen();
-    const endpoint = Endpoint.of(transport, this.clock);
+    const endpoint = Endpoint.of(transport, this.clock, channel);
     endpoint.serve(this, limit);
     this.#callers.set(endpoint, new Set());
   }

@@ -199,7 +199,7 @@ describe('an error from a nested call', () => {
       expect(await time.rejection((await clientOf(`s${hops}`)).get())).toMatchObject({
         code: 'dependency-failed',
         details: { code: 'sold-out' },
-        message: 'a nested call failed (sold-out); the option onError of rpcServer gets the reason',
+        message: "a nested call failed (sold-out); the server's option onError gets the reason",
       });
       expect(codes).toEqual(['sold-out', ...Array<string>(hops).fill('dependency-failed')]);
     },

@@ -18,9 +18,6 @@ import { guardMessages } from '../transport-guard.ts';
 import type { CallBody } from '../wire.ts';
 import { QUEUE_FULL_RETRY_MS, StreamLink, WINDOW, type LinkOptions } from './link.ts';
 
-/** The channel for stream items. The streaming calls themselves are ordinary requests. */
-const CHANNEL = 'rpc/streams';
-
 /**
  * Stream items are held back while a peer's send queue has this many bytes, which leaves space for ordinary calls and
  * other protocols.
@@ -79,10 +76,13 @@ export class Streams {
   readonly stop: () => void;
   #nextId = Math.floor(systemRandom() * 2 ** 52); // random, so that the ids of different clients do not collide
 
-  /** @throws QuorateError with code `not-supported` when the transport does not keep messages in order */
-  constructor(transport: Transport, clock: Clock) {
+  /**
+   * @param callChannel - carries the streaming calls, as ordinary requests. The items have a channel of their own
+   * @throws QuorateError with code `not-supported` when the transport does not keep messages in order
+   */
+  constructor(transport: Transport, clock: Clock, callChannel: string) {
     // A call's response ends its stream, so it must not overtake the items.
-    const peerChannel = transport.channel(CHANNEL, { orderedWith: 'rpc' });
+    const peerChannel = transport.channel(`${callChannel}/streams`, { orderedWith: callChannel });
     guardMessages(peerChannel);
     const channel = withLoopback(peerChannel, transport.id, clock);
     if (!channel.supports.ordered) {
