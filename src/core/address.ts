@@ -34,6 +34,11 @@ export function formatAddress(host: string, port: number): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
+/** Whether an address or a URL has a host such as `0.0.0.0`, which leads each client to its own machine. */
+export function isWildcardAddress(address: string): boolean {
+  return /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/.test(address);
+}
+
 /** `localhost`, and its aliases in the usual hosts files. */
 const LOOPBACK_NAME = /^localhost[46]?(\.localdomain[46]?)?\.?$/;
 

@@ -319,10 +319,12 @@ export const ERRORS = /* @__PURE__ */ tableOf(() => ({
   'slot-skipped': OTHER, // A scheduled run was skipped because earlier runs had not finished. Check the workers, or change `overlap`.
 
   // ## Streams and shards
+  'call-cycle': WRONG_CALL, // Entities call each other in a cycle, and would wait forever. Pass the data as an argument or a result.
   erased: REFUSED, // The records of this key were erased, and no more can be added. Use another key.
   'foreign-position': { ...WRONG_CALL, exit: 2 }, // The position belongs to another stream, or to a deleted one. Read from the start.
   'layout-differs': WRONG_CALL, // Partitions, shards or `versioned` differ from what is stored. Use the stored values, or another name.
   'not-owner': NOT_TAKEN, // This process does not own the key's shard. Look up its owner again.
+  'open-failed': BROKEN, // An entity's `open` threw, so the call did not run. The owner's `onError` gets the reason.
   'shard-moved': withUnknownOutcome(OUTDATED), // The owner lost the shard during the call. Retry only if the call is idempotent.
   'stream-deleted': OUTDATED, // The stream was deleted, and its positions with it. The next call creates a new one.
   'stream-full': { ...OTHER, grpc: 8 }, // The stream or its engine is full. Raise the limit, or remove records.

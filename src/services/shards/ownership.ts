@@ -47,6 +47,12 @@ export interface OwnershipOptions {
 /** The delay before a shard is released after its `run` has failed, in milliseconds. */
 const FAILURE_BACKOFF_MS = 1000;
 
+/** The error of a call whose shard was lost while it ran. */
+export function shardMovedError(shard: number, cause: unknown): RequestError {
+  const message = `this process lost shard ${shard} during the call; retry the call only if it is safe to run twice`;
+  return new RequestError('shard-moved', message, { outcome: 'unknown', cause });
+}
+
 /** One period of owning a shard, from the start of `run` until all its work has ended. */
 export class ShardOwnership {
   readonly owned: OwnedShard;
@@ -89,8 +95,7 @@ export class ShardOwnership {
         // A `not-owner` error from `work` comes from a nested call for another key. Mark its outcome as unknown, so
         // that the client does not assume that this call never ran.
         if (this.#isValid()) throw isQuorateError(cause, 'not-owner') ? withUnknownOutcome(cause) : cause;
-        const message = `this process lost shard ${shard} during the call; retry the call only if it is safe to run twice`;
-        throw new RequestError('shard-moved', message, { outcome: 'unknown', cause });
+        throw shardMovedError(shard, cause);
       }
     });
   }

@@ -94,7 +94,7 @@ it('`send` rejects with `connection-lost` when the transport drops a stream item
 describe('the streams of a transport', () => {
   it('are rejected if `window` is missing or the id belongs to an open stream', () => {
     const scene = new Scene();
-    const streams = new Streams(scene.transport('server'), scene.clock);
+    const streams = new Streams(scene.transport('server'), scene.clock, 'rpc');
     const link = streams.accept('ann', { id: 1, window: 9 });
     for (const start of [{ id: 1, window: 9 }, { id: 2 }])
       expect(() => streams.accept('bob', start)).toThrow('invalid stream');

@@ -1,3 +1,4 @@
+import { isWildcardAddress } from '../../../core/address.ts';
 import { tryOrUndefined } from '../../../core/callback-results.ts';
 import { InvalidOptionError } from '../../../core/errors.ts';
 import { checkNumber, checkOptionKeys, checkRecord } from '../../../core/options.ts';
@@ -32,9 +33,6 @@ export interface RegisteredInstance extends ServiceInstance {
 /** Matches the addresses and zone names that balancers accept. */
 const NAME_PATTERN = /^[\x21-\x7e]{1,512}$/;
 
-/** Matches wildcard listen addresses, such as `0.0.0.0` and `::`. */
-const WILDCARD_ADDRESS = /^(\w+:\/\/)?(0\.0\.0\.0|\[::\]|::)(:|$)/;
-
 /**
  * Validates this process's own instance, and warns of unknown fields. Other processes' instances get no warning, since
  * they may have newer fields.
@@ -47,7 +45,7 @@ export function checkOwnInstance(
 ): RegisteredInstance {
   checkOptionKeys('a service instance', instance, 'address weight zone version metadata isDraining', warner);
   const checked = checkInstance(instance);
-  if (WILDCARD_ADDRESS.test(checked.address))
+  if (isWildcardAddress(checked.address))
     throw new InvalidOptionError(
       'address',
       checked.address,

@@ -1,0 +1,204 @@
+import { checkOptionKeys } from '../../../core/options.ts';
+import type { Warner } from '../../../core/report.ts';
+import { Lifetime, waitAtMost } from '../../../core/waiting/index.ts';
+import { addWork, CLOSE_MS, DRAIN_MS } from '../../../core/waiting/work.ts';
+import type { CallOptions } from '../../../host/requests/call-options.ts';
+import { isReserved } from '../../../traffic/rpc/contract.ts';
+import { rpcServer, type RpcServer } from '../../../traffic/rpc/server.ts';
+import { createStoreReporter, warnerFor } from '../../coordination/background.ts';
+import type { CoordinationStore } from '../../coordination/store.ts';
+import { signalOf } from '../../coordination/waits.ts';
+import { openShards, type ShardsStatus } from '../shards.ts';
+import { Caller, type CallTarget } from './caller.ts';
+import { EntityHost } from './host.ts';
+import { checkEntityOptions, checkTimeout, type EntitiesOptions, type EntityCloseReason } from './options.ts';
+import { ShardSubscriptions, type EntityEvent } from './subscriptions.ts';
+
+/** Calls one entity, wherever it is. It has the entity's methods, each of which returns a promise. */
+export type EntityRef<Methods> = {
+  readonly [
+    Name in keyof Methods & string as Methods[Name] extends (...args: never) => unknown ? Name : never
+  ]: Methods[Name] extends (...args: infer Args) => infer Result ? (...args: Args) => Promise<Awaited<Result>> : never;
+};
+
+/** Options of {@link Entities.get}. They apply to each call. A method that has begun runs to its end. */
+export interface EntityCallOptions extends CallOptions {
+  /** How long a call may take, in milliseconds. @defaultValue the option of `openEntities` */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** The entities of one process, with counts since it opened them. */
+export interface EntitiesStatus {
+  readonly name: string;
+  /** How many entities are open in this process. */
+  readonly open: number;
+  /** How many calls wait for those entities. */
+  readonly queued: number;
+  /** How many subscribers this process has, to entities anywhere. */
+  readonly subscribers: number;
+  /** How many calls have run in this process. */
+  readonly calls: number;
+  /** How many messages its entities have published. */
+  readonly published: number;
+  /** How often an entity was opened. */
+  readonly opened: number;
+  /** How often an entity was closed, by reason. */
+  readonly closed: Readonly<Record<EntityCloseReason, number>>;
+  /** The processes that take shards, and the owner of each shard. */
+  readonly shards: ShardsStatus;
+}
+
+/** The limit on the open calls to all entities of a process. The server also refuses calls when its heap is full. */
+const MAX_CALLS = 100_000;
+
+/** Turns each property of a reference into a call. `await` and `JSON.stringify` must not call the entity. */
+const REFERENCE: ProxyHandler<CallTarget & { readonly caller: Caller }> = {
+  get(target, name) {
+    if (typeof name === 'symbol' || name === 'toJSON' || isReserved(name)) return Reflect.get({}, name) as unknown;
+    return (...args: unknown[]) => target.caller.call(target, name, args);
+  },
+  ownKeys: () => [],
+};
+
+/**
+ * Gives each key one live object, in one process at a time, which any process can call. Resolves without waiting for
+ * this process to get shards. Keeps the process alive until it is closed.
+ *
+ * Arguments, results and messages are copied. They may be plain data, dates and bytes. A method refuses a call by
+ * throwing a `RequestError`, whose code and message the caller gets. Any other error goes to `onError`, and closes the
+ * entity, since its memory may now differ from what is stored.
+ *
+ * An entity may call others. A call that closes a cycle fails with `call-cycle`, whether or not it is awaited. That
+ * needs `AsyncLocalStorage`: in a browser, such calls time out.
+ *
+ * @throws the errors of {@link openShards}; QuorateError with code `already-served` if entities of this name are open
+ * on the transport
+ */
+export async function openEntities<Methods extends object, Message = never>(
+  store: CoordinationStore,
+  options: EntitiesOptions<Methods, Message>,
+): Promise<Entities<Methods, Message>> {
+  const [settings, shardsOptions] = checkEntityOptions(options as unknown as EntitiesOptions<object, unknown>);
+  const { name, transport, channel } = settings;
+  const { clock } = store;
+  const reportEntity = createStoreReporter(store, options, 'an entity failed', (path: string) => ({ entity: path }));
+  const host = new EntityHost(settings, shardsOptions.count, clock, (error, key) =>
+    reportEntity(error, `${name}/${key}`),
+  );
+  const server = rpcServer({ services: [host.service], clock, log: options.log, onError() {} }); // entities report
+  server.listenOn(transport, MAX_CALLS, channel);
+  const shards = await Lifetime.closeOnFailure(server, () =>
+    openShards(store, { ...shardsOptions, run: (shard) => host.serve(shard) }),
+  );
+  const caller = new Caller(settings, shards, createStoreReporter(store, options, 'a subscription to entities failed'));
+  return new Entities({
+    store,
+    caller,
+    host,
+    server,
+    warner: warnerFor(store, options),
+    drainMs: options.drainMs ?? DRAIN_MS,
+  });
+}
+
+interface EntitiesParts {
+  readonly store: CoordinationStore;
+  readonly caller: Caller;
+  readonly host: EntityHost;
+  readonly server: RpcServer;
+  readonly warner: Warner;
+  readonly drainMs: number;
+}
+
+/** The entities of one kind, as one process sees them. Made by {@link openEntities}. */
+export class Entities<Methods extends object = object, Message = never> implements AsyncDisposable {
+  readonly #parts: EntitiesParts;
+  readonly #subscriptions = new Map<number, ShardSubscriptions>();
+
+  /** @internal */
+  constructor(parts: EntitiesParts) {
+    this.#parts = parts;
+    const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
+      await handlersEnded;
+      await this.close();
+    };
+    parts.caller.lifetime.defer(addWork({ kind: 'background', owner: parts.store, drain }));
+  }
+
+  /**
+   * Returns a reference to the entity of a key, without making a request: `await rooms.get('lobby').say('hello')`.
+   *
+   * A call waits while its key has no owner, and follows the key when it moves. It runs at most once. The calls of one
+   * process, or of one entity, run in the order in which they were made.
+   *
+   * A call rejects with outcome `failed` if it did not run: `overloaded`, `open-failed`, `unknown-method`, `closed`, or
+   * `timeout` while there was no owner. After `connection-lost`, `shard-moved`, `internal` and any other `timeout`, it
+   * may have run.
+   *
+   * @param key - 1 to 255 bytes
+   * @throws InvalidOptionError
+   */
+  get(key: string, options?: EntityCallOptions): EntityRef<Methods> {
+    const { caller, warner } = this.#parts;
+    if (options !== undefined) checkOptionKeys('get', options, 'signal timeoutMs', warner);
+    const timeoutMs = options?.timeoutMs === undefined ? caller.settings.timeoutMs : checkTimeout(options.timeoutMs);
+    const target = { caller, key, shard: caller.shards.shardOf(key), signal: options?.signal ?? undefined, timeoutMs };
+    return new Proxy(target, REFERENCE) as unknown as EntityRef<Methods>;
+  }
+
+  /**
+   * Yields the messages that the entity of a key publishes, in order, and follows it when it moves. The subscription
+   * begins with this call, and does not open the entity. It ends with the loop, or when the entities close.
+   *
+   * The first event is a `resync`, and so is each gap: after a move, a lost connection or a failed call, and when 8 MiB
+   * of messages are unread. A message is sent to a process once, however many subscribers it has.
+   *
+   * @throws the reason of the signal; ClosedError; InvalidOptionError
+   */
+  subscribe(
+    key: string,
+    options?: CallOptions,
+  ): AsyncIterableIterator<EntityEvent<Message>, undefined> & AsyncDisposable {
+    const { caller, warner } = this.#parts;
+    const signal = signalOf('subscribe', options, warner);
+    caller.lifetime.requireOpen();
+    return this.#subscriptions
+      .getOrInsertComputed(caller.shards.shardOf(key), (shard) => new ShardSubscriptions(caller, shard))
+      .subscribe(key, signal);
+  }
+
+  /** Returns the counts of this process, and the owners of the shards. It makes no request. */
+  status(): EntitiesStatus {
+    const { caller, host } = this.#parts;
+    const topics = this.#subscriptions.values().flatMap((shard) => shard.topics.values());
+    return {
+      name: caller.settings.name,
+      ...host.counts,
+      closed: { ...host.counts.closed },
+      subscribers: topics.reduce((sum, { subscribers }) => sum + subscribers.size, 0),
+      shards: caller.shards.status(),
+    };
+  }
+
+  /**
+   * Shuts down gracefully. It ends this process's subscriptions, and hands its keys to other processes. Running methods
+   * get `drainMs` to finish, and then so do this process's own calls. Closing twice is harmless.
+   */
+  close(): Promise<void> {
+    const { caller, server, drainMs } = this.#parts;
+    const { shards } = caller;
+    return caller.lifetime.close(async () => {
+      for (const subscriptions of this.#subscriptions.values()) subscriptions.close();
+      await shards.drain();
+      await waitAtMost({ clock: shards.clock, timeoutMs: drainMs }, caller.untilIdle());
+      await shards.close();
+      await server.close({ timeoutMs: CLOSE_MS });
+      await caller.owners.close();
+    });
+  }
+
+  /** The same as {@link Entities.close}. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
