@@ -157,3 +157,44 @@ export function measureHeap(): { readonly limit: number; readonly used: number }
   const limit = oldSpaceBytes({ limitBytes, flags: heapFlagsOf(process), workerMb: undefined });
   return limit > 0 ? { limit, used: usedOldBytes(v8.getHeapSpaceStatistics()) } : undefined;
 }
+
+/** The place of this process on a Linux machine. */
+export interface LinuxHost {
+  /** The id of the kernel's current boot, which the containers of a machine share. */
+  readonly boot: string;
+  /** The network namespace. The kernel reuses this name only after all sockets in the namespace are closed. */
+  readonly network: string;
+  /** The addresses of the namespace's interfaces, without loopback. */
+  readonly ips: readonly string[];
+  /**
+   * Binds an abstract Unix socket, whose name is exclusive in the network namespace until this thread ends. It does not
+   * keep the process alive. Returns `undefined` if the name is taken, or on any other failure.
+   */
+  bind(name: string): { close(): unknown } | undefined;
+}
+
+/** Returns `undefined` unless this is Node.js on Linux, with permission to read `/proc`. */
+export function findLinuxHost(): LinuxHost | undefined {
+  const { process } = globalThis as { readonly process?: NodeJS.Process };
+  if (process?.platform !== 'linux' || isWorkerd || 'bun' in process.versions || 'deno' in process.versions) return;
+  try {
+    const [fs, net] = [process.getBuiltinModule('node:fs'), process.getBuiltinModule('node:net')];
+    const interfaces = Object.values(process.getBuiltinModule('node:os').networkInterfaces());
+    return {
+      boot: fs.readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim(),
+      network: fs.readlinkSync('/proc/self/ns/net'),
+      ips: interfaces.flatMap((all = []) => all.filter(({ internal }) => !internal).map(({ address }) => address)),
+      bind(name) {
+        const server = net.createServer((socket) => socket.destroy()).on('error', () => {});
+        try {
+          // With `exclusive`, the bind is synchronous, even in a worker of `node:cluster`.
+          return server.listen({ path: `\0${name}`, exclusive: true }).unref().listening ? server : undefined;
+        } catch {
+          return undefined;
+        }
+      },
+    };
+  } catch {
+    return undefined;
+  }
+}

@@ -14,12 +14,25 @@ export interface ShardMember {
   readonly address: string | null;
 }
 
+/** Identifies one run of a process on a Linux machine, so that a later run can tell whether it has ended. */
+export interface RunMarker {
+  /** The kernel's boot id. */
+  readonly boot: string;
+  /** The network namespace. */
+  readonly network: string;
+  /** The random name of a socket that the run holds until it ends. */
+  readonly socket: string;
+  /** Whether the member's address is an IP address of its own network interface, other than loopback. */
+  readonly hasIp: boolean;
+}
+
 /**
  * The value stored in a member's key and in the keys of its shards. `term` identifies the member's store session, which
  * tells two processes with the same `id` apart.
  */
 export interface ShardMemberRecord extends ShardMember {
   readonly term: string;
+  readonly run?: RunMarker | undefined;
   /**
    * The member's preferences for shard assignment. Present only in a member's key.
    */
@@ -129,17 +142,24 @@ function preferencesOf(stored: unknown): Preferences | undefined {
   return typeof declines === 'object' && declines !== null ? (stored as Preferences) : undefined;
 }
 
+function runOf(stored: unknown): RunMarker | undefined {
+  const { boot, network, socket, hasIp } = Object(stored) as Partial<Record<keyof RunMarker, unknown>>;
+  const isValid = typeof boot === 'string' && typeof network === 'string' && typeof socket === 'string';
+  return isValid ? { boot, network, socket, hasIp: hasIp === true } : undefined;
+}
+
 /**
  * Parses a stored member record. A value that quorate did not write matches no member's session, so it blocks its shard
  * until the key is deleted.
  */
 function parseRecord({ text }: Entry): ShardMemberRecord {
   try {
-    const { id, address, term, prefers } = JSON.parse(text) as Partial<Record<keyof ShardMemberRecord, unknown>>;
+    const { id, address, term, run, prefers } = JSON.parse(text) as Partial<Record<keyof ShardMemberRecord, unknown>>;
     return {
       id: String(id),
       address: typeof address === 'string' ? address : null,
       term: String(term),
+      run: runOf(run),
       prefers: preferencesOf(prefers),
     };
   } catch {

@@ -26,6 +26,7 @@ import { backgroundRetryOptions, retryCall, signalOf } from '../coordination/wai
 import { checkLabel } from '../engine-client/strings.ts';
 import { agreeOnLayout, shardOf, ShardView, type ListedOwner, type ShardMember } from './layout.ts';
 import type { ShardOwnership, OwnedShard } from './ownership.ts';
+import { markRun } from './restarts.ts';
 import { followStore, SessionMembership, type MembershipSettings } from './term.ts';
 import { Waiters } from './waiters.ts';
 
@@ -56,7 +57,12 @@ export interface ShardsOptions extends ReportOptions, CallOptions {
   readonly id?: string;
   /** The address at which other processes can call this process. @defaultValue none */
   readonly address?: string;
-  /** How long the shards stay with a process that died, in milliseconds. @defaultValue 15000 */
+  /**
+   * How long the shards stay with a process that died, in milliseconds. On Linux, a restart on the same machine with the
+   * same `id` or `address` frees them at once.
+   *
+   * @defaultValue 15000
+   */
   readonly ttlMs?: number;
   /** How long a shard that moves waits for `run` and for in-flight calls, in milliseconds. @defaultValue 8000 */
   readonly drainMs?: number;
@@ -117,7 +123,7 @@ const REJOIN_DELAY_MS = 100;
  * The keys in the store:
  *
  * - `layout`: `{"count":64,"hash":"murmur3"}`. It stays until you delete it.
- * - `members/TERM`: `{"id","address","term","prefers"}`. It ends with the session of its member.
+ * - `members/TERM`: `{"id","address","term","run","prefers"}`. It ends with the session of its member.
  * - `owners/SHARD`: the same, without `prefers`.
  *
  * A term identifies one session of a member. The revision of an `owners` key is the token. A process has one session
@@ -382,7 +388,8 @@ export class Shards implements AsyncDisposable {
     // Including the session id keeps this unique even if processes share a random seed.
     const term = `${randomLabel(store)}.${checkName(session.id)}`;
     const settings = { ...this.#settings, previousMembershipId: this.#membership?.record.term };
-    this.#membership = new SessionMembership(settings, session, { id: this.id, address: this.#address, term });
+    const record = { id: this.id, address: this.#address, term, run: markRun(this.clock, this.#address) };
+    this.#membership = new SessionMembership(settings, session, record);
     if (this.#isDraining) await this.#membership.drain();
     await this.#membership.run();
   }
