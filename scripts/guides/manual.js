@@ -8,12 +8,13 @@ import { parse } from 'yaml';
 const SECTIONS = {
   Primitives: 'balancer hashing detector quorum raft paxos id transport custom-transports custom-storage combining',
   Tutorials:
-    'tutorials/sharded-service tutorials/raft-store tutorials/quorum-store tutorials/redis-failover tutorials/http-client',
+    'tutorials/chat tutorials/sharded-service tutorials/raft-store tutorials/quorum-store tutorials/redis-failover tutorials/http-client',
   Basics:
     'getting-started app engines/app-sql choosing guarantees glossary core requirements stability replicated-kv how-it-is-tested',
   'Route traffic': 'http tcp-proxy health resilience layers rate-limits cache',
   'Call services': 'rpc rpc-reference grpc grpc-reference protobuf connect idempotency frameworks',
-  'Replicate data': 'state state-releases state-testing session-tokens replicas merge merge-reference shards clocks',
+  'Replicate data':
+    'state state-releases state-testing session-tokens replicas merge merge-reference entities shards clocks',
   'Coordinate processes': `coordination locks registry tasks kubernetes etcd-api
     engines/etcd engines/sql engines/redis engines/consul engines/zookeeper engines/nats`,
   'Run jobs':

@@ -10,9 +10,9 @@ export class AttemptLog {
   /** The id of an attempt that was taken, or the negative id of one that was refused. */
   readonly #slots = new Float64Array(SLOTS);
 
-  /** Whether the attempt has arrived before. Only some transports duplicate messages. */
-  has(id: number): boolean {
-    return Math.abs(this.#slots[id % SLOTS]!) === id;
+  /** Whether an attempt may be taken: it is no duplicate of a refused one, and its predecessor, if any, was taken. */
+  isNext(id: number, after: number): boolean {
+    return this.#slots[id % SLOTS] !== -id && (after === 0 || this.wasTaken(after));
   }
 
   wasTaken(id: number): boolean {

@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from '../../../core/clock.ts';
 import type { Report } from '../../../core/report.ts';
+import { sleepInBackground } from '../../../core/waiting/index.ts';
 import { RequestError } from '../../../host/requests/request.ts';
 import type { ServedCall } from '../../../traffic/rpc/call-context.ts';
 import { implement, type Implementation } from '../../../traffic/rpc/routes.ts';
@@ -14,6 +15,8 @@ import { entityService, notOwnerError, type CallInput, type ProbeInput } from '.
 
 /** How often idle entities and feeds are looked for. */
 const SWEEP_MS = 1000;
+
+const DUPLICATE_DELAY_MS = 500;
 
 /** How many entities close at the same time. A `close` may write, and a shard may have many entities. */
 const MAX_CLOSING = 256;
@@ -100,13 +103,18 @@ export class EntityHost {
 
   #call(input: CallInput, context: ServedCall): unknown {
     const [key, , , id, after] = input;
-    if (this.#attempts.has(id)) throw new RequestError('reply-dropped', 'the call arrived twice, and was answered');
+    if (this.#attempts.wasTaken(id)) return this.#answerDuplicate();
     const number = shardOf(key, this.#count);
     const shard = this.#shards.get(number);
-    if (shard?.admits(input) !== true || (after !== 0 && !this.#attempts.wasTaken(after)))
-      throw this.refuse(input, number);
+    if (shard?.admits(input) !== true || !this.#attempts.isNext(id, after)) throw this.refuse(input, number);
     this.#attempts.record(id, true);
     return shard.entityOf(key).call(input, context);
+  }
+
+  /** Some transports duplicate messages. The delay keeps this error from overtaking the call's answer. */
+  async #answerDuplicate(): Promise<never> {
+    await sleepInBackground(this.clock, DUPLICATE_DELAY_MS);
+    throw new RequestError('reply-dropped', 'the call has run, but its answer was lost');
   }
 
   /** The call that led here may have been answered meanwhile. Its caller then waits for nothing. */
