@@ -11,6 +11,7 @@ import { RegisterNode } from '../../../src/entries/paxos.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
 import * as rpc from '../../../src/entries/rpc.ts';
 import { httpClient, httpHandler } from '../../../src/entries/rpc/http.ts';
+import { openEntities, type EntityContext } from '../../../src/entries/shards.ts';
 import { defineState, map, orderedMap, queue } from '../../../src/entries/state.ts';
 import { openTestState } from '../../../src/entries/state/testing.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
@@ -65,6 +66,36 @@ const rpcTrips = (protocol: string, connect: typeof overHttp): Trips => ({
   },
 });
 
+/** Opens an entity, and returns the entities of its owner or of another process. */
+async function openRooms(trip: Trip, caller: 'owner' | 'gateway') {
+  const [store, network, layout] = [trip.keep(memoryStore()), encodingNetwork(), { name: 'rooms', count: 1 }];
+  const options = (id: string) => ({ ...layout, transport: network.transport(id), onError() {} });
+  const open = (_: string, { publish }: EntityContext<Value>) => ({
+    put: trip.see,
+    get: trip.result,
+    publish: () => trip.write(publish),
+  });
+  const owner = trip.keep(await openEntities(store, { ...options('owner'), open }));
+  if (caller === 'owner') return owner;
+  return trip.keep(await openEntities<ReturnType<typeof open>, Value>(store, options(caller)));
+}
+
+const entityTrips = (caller: 'owner' | 'gateway'): Trips => ({
+  async [`openEntities Entities: an argument from the ${caller}`](trip) {
+    await trip.write((await openRooms(trip, caller)).get('k').put);
+  },
+  async [`openEntities: a result for the ${caller}`](trip) {
+    await trip.read((await openRooms(trip, caller)).get('k').get);
+  },
+  async [`openEntities: a message for two subscribers in the ${caller}`](trip) {
+    const rooms = await openRooms(trip, caller);
+    const subscribers = [rooms.subscribe('k'), rooms.subscribe('k')];
+    for (const events of subscribers) await events.next();
+    await rooms.get('k').publish();
+    for (const events of subscribers) trip.see(Reflect.get((await events.next()).value!, 'message'));
+  },
+});
+
 /** The columns that a row leaves out, by title. */
 export const EXCEPT = {
   // The codec does not know whether a schema restores the value, or whether the peer is written in TypeScript.
@@ -77,6 +108,8 @@ export const EXCEPT = {
 export const inMemoryTrips: Trips = {
   ...rpcTrips('a transport', overTransport),
   ...rpcTrips('HTTP', overHttp),
+  ...entityTrips('owner'),
+  ...entityTrips('gateway'),
   async 'messagePackCodec: a value'(trip) {
     const bytes = await trip.write((value) => messagePackCodec().encode(value));
     trip.see(messagePackCodec().decode(bytes));

@@ -1,4 +1,5 @@
 /** The subscriber's side of subscriptions. See `feeds.ts` for the owner's side. */
+import { copyBytes } from '../../../core/bytes.ts';
 import { isFinal } from '../../../core/error-meaning.ts';
 import { isQuorateError } from '../../../core/errors.ts';
 import { holdProcess, longLivedController, onAbort, WakeablePause } from '../../../core/waiting/index.ts';
@@ -51,7 +52,8 @@ export class Subscriber<Message> implements AsyncIterableIterator<EntityEvent<Me
     const [key, bytes] = this.#oldest.pop()!;
     this.#bytes -= sizeOf(key, bytes);
     if (bytes === null) return { done: false, value: { type: 'resync' } };
-    return { done: false, value: { type: 'message', message: unpack(bytes) as Message } };
+    // Subscribers share the bytes, and the byte arrays of a decoded message are views of them.
+    return { done: false, value: { type: 'message', message: unpack(copyBytes(bytes)) as Message } };
   }
 
   async return(): Promise<IteratorResult<EntityEvent<Message>, undefined>> {
