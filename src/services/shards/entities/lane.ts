@@ -1,3 +1,4 @@
+import { isOwnTimeout, rejectWithCallerStack } from '../../../core/caller-stack.ts';
 import type { Cancel } from '../../../core/clock.ts';
 import { meaningOf } from '../../../core/error-meaning.ts';
 import { isQuorateError, OverloadedError, TimeoutError } from '../../../core/errors.ts';
@@ -129,7 +130,8 @@ export class Lane implements NestedCalls {
     this.#remove(call);
     call.cancelWait?.();
     if (error !== call.signal?.reason) markCallError(error);
-    call.reject(error);
+    if (isOwnTimeout(error, call.signal)) call.resolve(rejectWithCallerStack(error));
+    else call.reject(error);
   }
 
   /** Once no call is in flight, ends the lane, or sends its waiting calls again. */
