@@ -1,7 +1,7 @@
 import { isPromise } from '../../../core/callback-results.ts';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../../core/errors.ts';
 import { isUsersOwn } from '../../../core/outcome.ts';
-import { linkAbort } from '../../../core/waiting/index.ts';
+import { linkAbort, runObserved } from '../../../core/waiting/index.ts';
 import { RequestError } from '../../../host/requests/request.ts';
 import type { ServedCall } from '../../../traffic/rpc/call-context.ts';
 import { isReserved } from '../../../traffic/rpc/contract.ts';
@@ -131,7 +131,9 @@ export class Entity {
   #run(input: CallInput, turn: Turn): unknown {
     let result: unknown;
     try {
-      result = turn.run(() => (this.#object ? this.#invoke(input) : this.#open().then(() => this.#invoke(input))));
+      result = this.#runUserCode(turn, input[1], () =>
+        this.#object ? this.#invoke(input) : this.#open().then(() => this.#invoke(input)),
+      );
     } catch (error) {
       return this.#fail(error);
     }
@@ -140,6 +142,15 @@ export class Entity {
       (value) => this.#succeed(value),
       (error: unknown) => this.#fail(error),
     );
+  }
+
+  /** Runs a method, or `close` for `null`. A simulation injects faults into it. */
+  #runUserCode(turn: Turn, method: string | null, work: () => unknown): unknown {
+    const { clock, settings } = this.shard.host;
+    const describe = (): { code: string } => ({
+      code: `${method === null ? 'the close' : `the method ${method}`} of ${settings.name}`,
+    });
+    return turn.run(() => runObserved(clock, describe, work));
   }
 
   #invoke([, name, args]: CallInput): unknown {
@@ -204,7 +215,7 @@ export class Entity {
     const { host } = this.shard;
     const { close } = host.settings;
     try {
-      if (close !== undefined) await turn.run(() => Promise.try(close, this.#object!, reason));
+      if (close !== undefined) await this.#runUserCode(turn, null, () => Promise.try(close, this.#object!, reason));
     } catch (error) {
       host.report(error, this.key);
     }
