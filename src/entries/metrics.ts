@@ -13,7 +13,7 @@ export { rpcMetrics, serverMetrics } from '../tools/metrics/collectors/calls.ts'
 export { jobMetrics, workerMetrics } from '../tools/metrics/collectors/jobs.ts';
 export type { JobsReading } from '../tools/metrics/collectors/jobs.ts';
 export { replicaRouterMetrics } from '../tools/metrics/collectors/replicas.ts';
-export { consumerMetrics, shardMetrics, streamMetrics } from '../tools/metrics/collectors/streams.ts';
+export { consumerMetrics, entityMetrics, shardMetrics, streamMetrics } from '../tools/metrics/collectors/streams.ts';
 export type { StreamsReading } from '../tools/metrics/collectors/streams.ts';
 export type { CountingOptions } from '../tools/metrics/collectors/counting.ts';
 export { membershipMetrics, type GroupReading } from '../tools/metrics/collectors/membership.ts';

@@ -19,7 +19,7 @@ import { isJobs, jobsPart } from './kinds/jobs.ts';
 import { hasMethods, type PartExtensions, type Kind } from './kinds/kind.ts';
 import { logKind } from './kinds/log.ts';
 import { membershipKind } from './kinds/membership.ts';
-import { consumerKind, isStreams, shardsKind, streamsPart } from './kinds/streams.ts';
+import { consumerKind, entitiesKind, isStreams, shardsKind, streamsPart } from './kinds/streams.ts';
 import { supervisorKind } from './kinds/supervisor.ts';
 import { commitKind, transactionsKind } from './kinds/transactions.ts';
 import type { Part } from './part.ts';
@@ -53,6 +53,7 @@ const kinds: readonly Kind[] = [
   supervisorKind,
   consumerKind,
   shardsKind,
+  entitiesKind,
 ];
 
 /**

@@ -21,7 +21,7 @@ export default {
     plain: `breakerMetrics cacheMetrics collector commitMetrics consoleLog countLines counter gauge histogram
       limitMetrics logEvents logMetrics membershipMetrics raftMetrics registerMetrics renderMetrics rpcMetrics
       primaryBackupMetrics serverMetrics sessionMetrics storeMetrics transactionMetrics transportMetrics workerMetrics
-      capacityMetrics consumerMetrics shardMetrics replicaRouterMetrics balancerMetrics heartbeatMetrics`,
+      capacityMetrics consumerMetrics entityMetrics shardMetrics replicaRouterMetrics balancerMetrics heartbeatMetrics`,
     rows: {
       Metrics: {
         make: (more) => new Metrics(more),

@@ -4,6 +4,8 @@ import { memoryStore, Mutex } from 'quorate/coordination';
 import { inspect, type Inspected, type InspectOptions } from 'quorate/inspect';
 import { openInspection } from 'quorate/inspect/node';
 import { appMetrics, Metrics } from 'quorate/metrics';
+import { openEntities } from 'quorate/shards';
+import { MemoryNetwork } from 'quorate/transport/memory';
 import { counter, defineState } from 'quorate/state';
 import { saga } from 'quorate/transaction';
 
@@ -86,6 +88,27 @@ it('exports saga metrics once the coordinator is first used', async () => {
   expect(metrics.render().body).not.toContain('\nquorate_transactions_running');
   expect(app.sagas).toBeDefined();
   expect(metrics.render().body).toContain('\nquorate_transactions_running 0');
+});
+
+it("exports the metrics of the entities on the app's store until they close", async () => {
+  const app = await open();
+  const metrics = new Metrics();
+  metrics.add(appMetrics(app));
+  await using transport = new MemoryNetwork().transport('a');
+  const rooms = await openEntities(app.store, { name: 'rooms', count: 1, transport, open: () => ({ say() {} }) });
+  await rooms.get('lobby').say();
+  await rooms.get('lobby').say();
+  const lines = () => metrics.render().body.match(/^quorate_entities.*/gm);
+  expect(lines()).toEqual(
+    expect.arrayContaining([
+      'quorate_entities_open{entities="rooms",number="1"} 1',
+      'quorate_entities_calls_total{entities="rooms",number="1"} 2',
+      'quorate_entities_closed_total{entities="rooms",number="1",reason="idle"} 0',
+      'quorate_entities_shards_owned{entities="rooms",number="1"} 1',
+    ]),
+  );
+  await rooms.close();
+  expect(lines()).toBeNull();
 });
 
 it('/status lists a lock whose key has an invalid percent escape', async () => {

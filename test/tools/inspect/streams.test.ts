@@ -7,7 +7,8 @@ import {
   type PartsOrEngines,
   type StreamsView,
 } from '../../../src/entries/inspect.ts';
-import { openShards } from '../../../src/entries/shards.ts';
+import { openEntities, openShards } from '../../../src/entries/shards.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { drive } from '../../services/jobs/drive.ts';
 import { StreamsFixture } from '../streams.ts';
 import { ask, command, TOKEN } from './ask.ts';
@@ -122,6 +123,23 @@ it("the shard status lists each member's shards, and warns about unowned shards"
   const status = { count: 4, free: 0, members: [{ id: 'a', shards: 4 }] };
   expect(await scene.readStatus(scene.open({ part }))).toMatchObject({ kind: 'shards', status });
   await scene.within(1000, Promise.all([part.close(), owner.close()]));
+  await store.close();
+});
+
+it('the status of entities has their counts and shards, and warns about unowned shards', async () => {
+  const scene = new InspectedStreams();
+  const [store, network] = [memoryStore({ clock: scene.clock }), new MemoryNetwork({ clock: scene.clock })];
+  const layout = { name: 'rooms', count: 4 };
+  const gateway = await openEntities(store, { ...layout, transport: network.transport('web') });
+  await scene.clock.run(1000);
+  expect(await scene.readStatus(scene.open({ part: gateway }))).toMatchObject({
+    verdict: { verdict: '4 shards have no owner.' },
+  });
+  const part = await openEntities(store, { ...layout, transport: network.transport('a'), open: () => ({ say() {} }) });
+  await scene.within(5000, part.get('lobby').say());
+  const status = { open: 1, calls: 1, shards: { count: 4, free: 0, members: [{ id: 'a', shards: 4 }] } };
+  expect(await scene.readStatus(scene.open({ part }))).toMatchObject({ kind: 'entities', status });
+  await scene.within(1000, Promise.all([part.close(), gateway.close()]));
   await store.close();
 });
 

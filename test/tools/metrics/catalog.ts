@@ -5,6 +5,7 @@ import {
   commitMetrics,
   consumerMetrics,
   countLines,
+  entityMetrics,
   heartbeatMetrics,
   jobMetrics,
   limitMetrics,
@@ -55,6 +56,7 @@ export const catalog: Readonly<Record<string, readonly Pick<Metric, 'type' | 'na
   streamMetrics: streamMetrics({ engine: stub }, { onError: () => {} }).metrics,
   consumerMetrics: consumerMetrics(stub).metrics,
   shardMetrics: shardMetrics(stub).metrics,
+  entityMetrics: entityMetrics(stub).metrics,
   replicaRouterMetrics: replicaRouterMetrics(stub).metrics,
   [Metrics.name]: ownMetrics,
 };

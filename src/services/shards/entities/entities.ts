@@ -122,7 +122,8 @@ export class Entities<Methods extends object = object, Message = never> implemen
       await handlersEnded;
       await this.close();
     };
-    parts.caller.lifetime.defer(addWork({ kind: 'background', owner: parts.store, drain }));
+    const measured = { part: this, labels: [parts.caller.settings.name] };
+    parts.caller.lifetime.defer(addWork({ kind: 'background', owner: parts.store, measured, drain }));
   }
 
   /**

@@ -1,9 +1,11 @@
 /**
- * Status page support for streams, consumer groups, consumers and shards: their status, warnings and operator commands.
+ * Status page support for streams, consumer groups, consumers, shards and entities: their status, warnings and operator
+ * commands.
  */
 import type { Clock } from '../../../core/clock.ts';
 import type { CallOptions } from '../../../host/requests/call-options.ts';
-import type { Shards } from '../../../services/shards/shards.ts';
+import type { Entities } from '../../../services/shards/entities/entities.ts';
+import type { Shards, ShardsStatus } from '../../../services/shards/shards.ts';
 import type { Consumer } from '../../../services/stream/groups/consumer.ts';
 import type { DeadLetter } from '../../../services/stream/groups/dead-letters.ts';
 import type { Group, GroupStatus } from '../../../services/stream/groups/group.ts';
@@ -225,23 +227,38 @@ function verdictOf(consumer: Consumer): Verdict | null {
   return stalled ? { level: 'warning', verdict: `${subject} is stalled in partition ${stalled.partition}.` } : null;
 }
 
-/** Inspection support for `Shards`. Shows a count per member, which is easier to read than a list of 1,024 owners. */
+/** Inspection support for `Shards`. */
 export const shardsKind: Kind = {
   kind: 'shards',
   extend(part) {
     if (!hasMethods<Shards>(part, 'status', 'shardOf', 'runOwned')) return null;
-    const status = (): { readonly free: number } & Record<string, unknown> => {
-      const { members, owners, owned } = part.status();
-      const countOf = (id?: string): number => owners.filter((owner) => owner?.id === id).length;
-      const shares = members.map((member) => ({ ...member, shards: countOf(member.id) }));
-      return { count: owners.length, free: countOf(), owned, members: shares };
-    };
-    const verdict = (): Verdict | null => {
-      const { free } = status();
-      return free === 0
-        ? null
-        : { level: 'warning', verdict: `${free} ${free === 1 ? 'shard has' : 'shards have'} no owner.` };
-    };
-    return { status, verdict };
+    return { status: () => summarizeShards(part.status()), verdict: () => shardsVerdict(part.status()) };
   },
 };
+
+/** Inspection support for `Entities`. */
+export const entitiesKind: Kind = {
+  kind: 'entities',
+  extend(part) {
+    if (!hasMethods<Entities>(part, 'status', 'get', 'subscribe') || !Object.hasOwn(part.status(), 'shards'))
+      return null;
+    const status = (): object => {
+      const { shards, ...counts } = part.status();
+      return { ...counts, shards: summarizeShards(shards) };
+    };
+    return { status, verdict: () => shardsVerdict(part.status().shards) };
+  },
+};
+
+/** Shows a count per member, which is easier to read than a list of 1,024 owners. */
+function summarizeShards({ members, owners, owned }: ShardsStatus): object {
+  const countOf = (id?: string): number => owners.filter((owner) => owner?.id === id).length;
+  const shares = members.map((member) => ({ ...member, shards: countOf(member.id) }));
+  return { count: owners.length, free: countOf(), owned, members: shares };
+}
+
+function shardsVerdict({ owners }: ShardsStatus): Verdict | null {
+  const free = owners.filter((owner) => owner === null).length;
+  if (free === 0) return null;
+  return { level: 'warning', verdict: `${free} ${free === 1 ? 'shard has' : 'shards have'} no owner.` };
+}

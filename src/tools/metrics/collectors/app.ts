@@ -16,17 +16,17 @@ import { COUNTING_KEYS, type CountingOptions } from './counting.ts';
 import { jobMetrics, workerMetrics } from './jobs.ts';
 import { limitMetrics } from './policies.ts';
 import { raftMetrics, sessionMetrics, storeMetrics } from './raft.ts';
-import { consumerMetrics, streamMetrics } from './streams.ts';
+import { consumerMetrics, entityMetrics, streamMetrics } from './streams.ts';
 import { coordinatorGauges, countStore, storeGauges } from './transactions.ts';
 
 /**
- * Collects the metrics of all parts of an app: its member, store, queues, streams, sagas, workers, consumers and rate
- * limits. It includes workers, consumers and limits that are made later. Like `jobMetrics`, it counts in the
- * background.
+ * Collects the metrics of all parts of an app: its member, store, queues, streams, sagas, workers, consumers, entities
+ * and rate limits. It includes those that are made later. Like `jobMetrics`, it counts in the background.
  *
  * Instances with identical labels are distinguished by a `number` label, starting at 1.
  *
- * Workers are labelled with `queue`, consumers with `stream` and `group`, and rate limits with `limit`.
+ * Workers are labelled with `queue`, consumers with `stream` and `group`, entities with `entities`, and rate limits with
+ * `limit`.
  *
  * @throws InvalidOptionError
  */
@@ -49,6 +49,7 @@ export function appMetrics(app: Pick<App, 'store' | 'jobs' | 'streams'>, options
     streamMetrics(streams, countingOptions),
     collectEach(workerMetrics, ['queue'], targetsOf(jobs.engine)),
     collectEach(consumerMetrics, ['stream', 'group'], targetsOf(streams.engine)),
+    collectEach(entityMetrics, ['entities'], targetsOf(store)),
     collectEach(limitMetrics, ['limit'], limits),
   ] as Collector[]);
 }

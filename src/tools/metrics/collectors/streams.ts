@@ -1,3 +1,4 @@
+import type { Entities, EntitiesStatus } from '../../../services/shards/entities/entities.ts';
 import type { Shards, ShardsStatus } from '../../../services/shards/shards.ts';
 import type { Consumer, ConsumerStatus } from '../../../services/stream/groups/consumer.ts';
 import type { GroupStatus } from '../../../services/stream/groups/group.ts';
@@ -120,12 +121,41 @@ export function consumerMetrics(consumer: Pick<Consumer, 'status'>): Collector<C
  * `metrics.add(shardMetrics(rooms), { shards: 'rooms' })`.
  */
 export function shardMetrics(shards: Pick<Shards, 'status'>): Collector<ShardsStatus> {
+  return collector(() => shards.status(), shardGauges('quorate_shards'));
+}
+
+function shardGauges(prefix: string): Metric<ShardsStatus>[] {
+  return [
+    gauge(`${prefix}_owned`, 'Shards of this process.', ({ owned }) => owned.length),
+    gauge(`${prefix}_free`, 'Shards without an owner.', ({ owners }) => owners.filter((owner) => !owner).length),
+    gauge(`${prefix}_members`, 'Processes that take shards.', ({ members }) => members.length),
+  ];
+}
+
+/**
+ * Collects metrics of the entities from `openEntities`, and of their shards. Add their name as a label:
+ * `metrics.add(entityMetrics(rooms), { entities: 'rooms' })`. `appMetrics` includes the entities on the app's store.
+ */
+export function entityMetrics(entities: Pick<Entities, 'status'>): Collector<EntitiesStatus> {
   return collector(
-    () => shards.status(),
+    () => entities.status(),
     [
-      gauge('quorate_shards_owned', 'Shards of this process.', ({ owned }) => owned.length),
-      gauge('quorate_shards_free', 'Shards without an owner.', ({ owners }) => owners.filter((owner) => !owner).length),
-      gauge('quorate_shards_members', 'Processes that take shards.', ({ members }) => members.length),
+      gauge('quorate_entities_open', 'Entities that are open in this process.', ({ open }) => open),
+      gauge('quorate_entities_queued', 'Calls that wait for their turn.', ({ queued }) => queued),
+      gauge('quorate_entities_subscribers', 'Subscribers in this process.', ({ subscribers }) => subscribers),
+      counter('quorate_entities_calls_total', 'Calls that ran in this process.', ({ calls }) => calls),
+      counter('quorate_entities_published_total', 'Messages that entities published.', ({ published }) => published),
+      counter('quorate_entities_opened_total', 'Entities that opened.', ({ opened }) => opened),
+      counter(
+        'quorate_entities_closed_total',
+        'Entities that closed: idle, limit, moved, lost or failed.',
+        ['reason'],
+        ({ closed }) => Object.entries(closed),
+      ),
+      ...shardGauges('quorate_entities_shards').map((metric): Metric<EntitiesStatus> => ({
+        ...metric,
+        read: ({ shards }) => metric.read(shards),
+      })),
     ],
   );
 }
