@@ -6,6 +6,7 @@ import { connectPostgres } from '../../../src/entries/coordination/postgres.ts';
 import { connectRedis } from '../../../src/entries/coordination/redis.ts';
 import { defineService, method, rpcServer, type } from '../../../src/entries/rpc.ts';
 import { implementSharded, openShards, shardClient, type Shards } from '../../../src/entries/shards.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { openTcpTransport } from '../../../src/entries/transport/tcp.ts';
 import { budget, isThorough } from '../../support/budget.ts';
 import { startEtcd } from '../../support/servers/etcd.ts';
@@ -14,6 +15,7 @@ import { startNats } from '../../support/servers/nats.ts';
 import { postgresUrl, startPostgres } from '../../support/servers/postgres.ts';
 import { startRedis } from '../../support/servers/redis.ts';
 import { embeddedFixture } from '../coordination/embedded/store-fixture.ts';
+import { expectRoomsToMove } from './entities/moving-rooms.ts';
 
 const COUNT = budget(48, 1024);
 
@@ -44,7 +46,9 @@ async function untilOwned(shards: Shards, count: number): Promise<void> {
   for await (const { owned } of shards.watch()) if (owned.length === count) return;
 }
 
-it.each(Object.keys(engines).filter((name) => name === 'embedded' || isInstalled(name as EngineName)))(
+const installed = Object.keys(engines).filter((name) => name === 'embedded' || isInstalled(name as EngineName));
+
+it.each(installed)(
   `${COUNT} shards on %s are acquired, rebalanced and handed back without needless moves`,
   async (engine) => {
     const open = await engines[engine]!();
@@ -77,6 +81,15 @@ it.each(Object.keys(engines).filter((name) => name === 'embedded' || isInstalled
     expect(starts).toBe(2 * COUNT);
   },
 );
+
+it.each(installed)('entities on %s answer, publish, and keep their state when they move', async (engine) => {
+  const [open, network] = [await engines[engine]!(), new MemoryNetwork()];
+  await expectRoomsToMove(async (id) => {
+    const store = await open();
+    onTestFinished(() => store.close());
+    return { store, transport: network.transport(id), unsafe: engine === 'redis' };
+  });
+});
 
 it('calls over TCP find their owners through the store, and none fails as members join and leave', async () => {
   await using store = memoryStore();
