@@ -8,7 +8,7 @@ import { ClosedError, pause } from 'quorate/core';
 import { GracefulServer } from 'quorate/http/node';
 import { openSchedule } from 'quorate/jobs';
 import { memoryJobs } from 'quorate/jobs/embedded';
-import { openShards } from 'quorate/shards';
+import { openEntities, openShards } from 'quorate/shards';
 import { counter, defineState, openClient, openReplica } from 'quorate/state';
 import { MemoryJournal } from 'quorate/storage/memory';
 import { memoryStreams } from 'quorate/stream';
@@ -159,6 +159,23 @@ it('a closing app lets its shard handlers finish', async () => {
   );
   await endsWithin(1000, drainApp(parts).then(closeAll));
   expect(handle.mock.settledResults.map(({ type }) => type)).toEqual(Array(3).fill('fulfilled'));
+});
+
+it('a closing app lets a method of an entity finish, and then its `close`', async () => {
+  const { clock, parts, handle, endsWithin, closeAll, useAll } = openParts();
+  handle.mockImplementation(() => pause(clock, 500).then(useAll));
+  const opening = openEntities(parts.store, {
+    name: 'rooms',
+    count: 1,
+    transport: new MemoryNetwork({ clock }).transport('a'),
+    open: (_, { signal }) => ({ signal, say: async () => void (await handle(signal)) }),
+    close: ({ signal }) => handle(signal),
+  });
+  const said = opening.then((rooms) => rooms.get('lobby').say());
+  await clock.run(300);
+  expect(await endsWithin(2000, drainApp(parts).then(closeAll))).toBe(true);
+  await said;
+  expect(handle.mock.settledResults.map(({ type }) => type)).toEqual(['fulfilled', 'fulfilled']);
 });
 
 it.each(['job', 'record'] as const)(

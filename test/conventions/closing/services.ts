@@ -9,7 +9,7 @@ import { sqlJobs } from '../../../src/entries/jobs/sql.ts';
 import { MultiPaxosNode } from '../../../src/entries/paxos.ts';
 import { openReplicaRouter } from '../../../src/entries/replicas.ts';
 import { defineService, method } from '../../../src/entries/rpc.ts';
-import { openShards, shardClient } from '../../../src/entries/shards.ts';
+import { openEntities, openShards, shardClient } from '../../../src/entries/shards.ts';
 import { memoryStreams, openMemoryProjection, Projection, type Streams } from '../../../src/entries/stream.ts';
 import { memorySegmentFiles, openStreamsClient, openStreamsReplica } from '../../../src/entries/stream/embedded.ts';
 import { sqlStreams } from '../../../src/entries/stream/sql.ts';
@@ -162,6 +162,17 @@ export default {
     const part = await openShards(scene.store(), { ...LAYOUT, run: scene.work });
     const mayResolve = { watch: () => consume(part.watch()) };
     return { part, calls: { ownerOf: () => part.ownerOf('key') }, mayResolve, endsWithOwner: true };
+  },
+  async openEntities(scene) {
+    const open = () => ({ say: () => scene.work() });
+    const part = await openEntities(scene.store(), { ...LAYOUT, transport: scene.transport(), open });
+    const mayResolve = { subscribe: () => consume(part.subscribe('key')) };
+    return { part, calls: { say: () => part.get('key').say() }, mayResolve, endsWithOwner: true };
+  },
+  async 'openEntities: without an owner'(scene) {
+    const part = await openEntities<{ say(): void }>(scene.store(), { ...LAYOUT, transport: scene.transport() });
+    const mayResolve = { subscribe: () => consume(part.subscribe('key')) };
+    return { part, calls: { say: () => part.get('key').say() }, mayResolve, endsWithOwner: true };
   },
   async shardClient(scene) {
     const shards = scene.under(await openShards(scene.store(), { ...LAYOUT, owns: false }));

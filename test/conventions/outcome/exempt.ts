@@ -37,7 +37,8 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     Agent.close Agent.leave App.close AsyncPrimaryBackupNode.close AsyncPrimaryBackupNode.stop BalancedFetch.close
     BalancedFetch.drain CausalBroadcast.close CommitNode.close CommitNode.stop CommitOperator.close Config.close
     ConnectionLimits.close Consumer.close CoordinationStore.close Coordinator.close DnsEndpoints.close
-    DnsEndpoints.return Election.resign EncryptedJournal.close EndpointSource.close EtcdServer.close FileJournal.close
+    DnsEndpoints.return Election.resign EncryptedJournal.close EndpointSource.close Entities.close
+    EtcdServer.close FileJournal.close
     FleetCache.close FleetMember.close GracefulServer.close Grant.release GroupEngine.join.close GroupMember.close
     GroupMember.stop GrpcClient.close GrpcServer.close HealthChecks.close Heartbeats.close Heartbeats.stop
     HeldLocks.release Inspection.close JobEngine.close Jobs.close Journal.close JournalBackup.close
@@ -129,7 +130,7 @@ export const EXEMPT: Readonly<Record<string, string>> = {
     RaftNode.open RegisterNode.open ZabNode.open connect connectConsul connectEtcd connectJobs connectKubernetes
     connectNats connectNatsStreams connectPostgres connectPostgresJobs connectPostgresStreams connectRedis
     connectRedisJobs connectRedisStreams connectStore connectStreams connectZooKeeper openAgent openApp openConfig
-    openEtcdServer openFileJournal openGossipTransport openGrpcServer openInspection openJobs openJobsReplica
+    openEntities openEtcdServer openFileJournal openGossipTransport openGrpcServer openInspection openJobs openJobsReplica
     openJournalBackup openMember openMemberOn openMembership openMemoryProjection openMergeReplica openReplica
     openReplicaOn openReplicaRouter openSession openShards openStore openStoreReplica openStoreReplicaOn
     openStreams openStreamsReplica openTcpTransport openUdpTransport openWebSocketTransport`,

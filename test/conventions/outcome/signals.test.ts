@@ -6,7 +6,8 @@ import { httpStatusOf, meaningOf } from '../../../src/entries/core.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
 import { LeaseElection, LeaseMutex } from '../../../src/entries/kubernetes.ts';
 import { RaftNode } from '../../../src/entries/raft.ts';
-import { openShards } from '../../../src/entries/shards.ts';
+import { openEntities, openShards } from '../../../src/entries/shards.ts';
+import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { memoryStreams } from '../../../src/entries/stream.ts';
 import { MemoryTransactionStore, openCoordinator, saga } from '../../../src/entries/transaction.ts';
 import { MemoryEngine } from '../../../src/services/coordination/memory-engine.ts';
@@ -101,6 +102,14 @@ const SOURCES: Readonly<Record<string, Source>> = {
     const shards = await openShards(store, { name: 's', count: 1 });
     await shards.ownerOf('k');
     return [shards.owned(0)!, () => shards.close()];
+  },
+  'an entity that closes': async ({ store }) => {
+    const transport = new MemoryNetwork({ clock: store.clock }).transport('a');
+    let held!: { readonly signal: AbortSignal };
+    const open = (_: string, context: typeof held) => ((held = context), { load() {} });
+    const rooms = await openEntities(store, { name: 's', count: 1, transport, open });
+    await rooms.get('k').load();
+    return [held, () => rooms.close()];
   },
   'a job whose worker closes': async ({ options }) => {
     const jobs = memoryJobs(options);

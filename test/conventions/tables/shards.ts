@@ -1,6 +1,6 @@
 import { memoryStore } from '../../../src/entries/coordination.ts';
 import { defineService, method } from '../../../src/entries/rpc.ts';
-import { openShards, shardClient, type Shards } from '../../../src/entries/shards.ts';
+import { openEntities, openShards, shardClient, type Shards } from '../../../src/entries/shards.ts';
 import { MemoryNetwork } from '../../../src/entries/transport/memory.ts';
 import { silentStore } from '../silent-store.ts';
 import type { RowFixture, Tables } from '../table.ts';
@@ -15,6 +15,11 @@ const ownerless = async ({ clock, keep }: RowFixture) =>
 
 const clientOf = (shards: Shards, more: object = {}) =>
   shardClient(shards, { transport: new MemoryNetwork().transport('gateway'), ...more });
+
+const entityOptions = ({ clock, keep }: RowFixture) => ({
+  ...LAYOUT,
+  transport: keep(new MemoryNetwork({ clock }).transport('a')),
+});
 
 export default {
   'quorate/shards': {
@@ -40,6 +45,41 @@ export default {
         async fails(options, { keep }) {
           const run = () => Promise.reject(new Error('a bug'));
           keep(await openShards(keep(memoryStore()), { ...LAYOUT, run, ...options }));
+        },
+      },
+      openEntities: {
+        make: (more, fixture) =>
+          openEntities(fixture.keep(memoryStore()), { ...entityOptions(fixture), open: () => ({}), ...more }),
+        waits: {
+          call: {
+            prepare(fixture) {
+              const [store, rest] = [fixture.keep(silentStore(fixture.clock)), entityOptions(fixture)];
+              return { call: (options) => openEntities(store, { ...rest, ...options }) };
+            },
+          },
+          get: {
+            timesOut: 'timeout',
+            async prepare(fixture) {
+              const { clock, keep } = fixture;
+              const rooms = keep(
+                await openEntities<{ say(): void }>(keep(memoryStore({ clock })), entityOptions(fixture)),
+              );
+              return { call: (options) => rooms.get('key', options).say() };
+            },
+          },
+        },
+        async fails(options, fixture) {
+          const open = () => ({ say: () => Promise.reject(new Error('a bug')) });
+          const rooms = await openEntities(fixture.keep(memoryStore()), {
+            ...entityOptions(fixture),
+            open,
+            ...options,
+          });
+          await fixture
+            .keep(rooms)
+            .get('key')
+            .say()
+            .catch(() => {});
         },
       },
       shardClient: {

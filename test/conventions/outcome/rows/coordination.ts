@@ -1,8 +1,9 @@
 import * as c from '../../../../src/entries/coordination.ts';
 import { openSchedule } from '../../../../src/entries/jobs.ts';
 import { LeaseElection, LeaseMutex, type KubernetesClient } from '../../../../src/entries/kubernetes.ts';
-import { openShards } from '../../../../src/entries/shards.ts';
+import { openEntities, openShards } from '../../../../src/entries/shards.ts';
 import { Fleet } from '../../../../src/entries/supervisor.ts';
+import { MemoryNetwork } from '../../../../src/entries/transport/memory.ts';
 import { MemoryEngine } from '../../../../src/services/coordination/memory-engine.ts';
 import { LeaseServer, type LeaseObject, type Method } from '../../../services/kubernetes/api-server.ts';
 import { clientOn } from '../../../services/kubernetes/world.ts';
@@ -160,6 +161,17 @@ export const coordination: Table = {
       const shards = trial.subject(await openShards(store, { name: 's', count: 1, drainMs: 100 }));
       await shards.ownerOf('k');
       return [() => shards.runOwned('k', ({ signal }) => trial.write().then(() => signal.throwIfAborted()))];
+    }),
+    'Entities.get': inStore(async ({ store, signal, trial }) => {
+      const rooms = await openEntities(store, {
+        name: 's',
+        count: 1,
+        drainMs: 100,
+        transport: trial.keep(new MemoryNetwork({ clock: trial.clock }).transport('a')),
+        open: (_, context) => ({ load() {}, say: () => trial.write().then(() => context.signal.throwIfAborted()) }),
+      });
+      await trial.subject(rooms).get('k').load();
+      return [() => rooms.get('k', { signal }).say()];
     }),
     'Fleet.set': inStore(({ store, under, signal }) => [
       () => new Fleet(store, 'f').set({ programs: {} }, { signal }),
