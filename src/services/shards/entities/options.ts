@@ -1,7 +1,7 @@
 import { isWildcardAddress } from '../../../core/address.ts';
 import { checkHandler } from '../../../core/callback-results.ts';
 import { InvalidOptionError } from '../../../core/errors.ts';
-import { checkNumber, checkOptionKeys } from '../../../core/options.ts';
+import { checkNumber, checkOptionKeys, pickOptions } from '../../../core/options.ts';
 import type { Transport } from '../../../core/transport.ts';
 import type { Guard } from '../../coordination/store.ts';
 import { checkName } from '../../engine-client/strings.ts';
@@ -94,7 +94,8 @@ const KEYS =
 /** Splits the options into those of the entities and those of their shards. @throws InvalidOptionError */
 export function checkEntityOptions(options: EntitiesOptions<object, unknown>): [EntitySettings, ShardsOptions] {
   checkOptionKeys('openEntities', options, KEYS);
-  const { transport, open, close, idleMs, maxOpen, maxQueued, timeoutMs, count = 256, ...rest } = options;
+  const { transport, open, close, idleMs, maxOpen, maxQueued, timeoutMs, count = 256 } = options;
+  const rest = pickOptions(options, 'ttlMs drainMs joinDelayMs unsafe signal onError log');
   const name = checkName('name', options.name, 40);
   const owns = open !== undefined;
   const address = owns ? (options.address ?? transport.status().address) : null;
@@ -111,7 +112,7 @@ export function checkEntityOptions(options: EntitiesOptions<object, unknown>): [
     maxQueued: checkNumber('maxQueued', maxQueued ?? 1000, { min: 0 }),
     timeoutMs: checkTimeout(timeoutMs ?? 30_000),
   };
-  return [settings, { ...rest, count, owns, id: transport.id, ...(address !== null && { address }) }];
+  return [settings, { ...rest, name, count, owns, id: transport.id, ...(address !== null && { address }) }];
 }
 
 /** Validates the timeout of a call. @throws InvalidOptionError */
