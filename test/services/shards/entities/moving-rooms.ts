@@ -13,7 +13,7 @@ export async function expectRoomsToMove(connect: Connect): Promise<void> {
       return {
         place: () => id,
         async say(line: string) {
-          await store.put(`lines/${room}/${count}`, line, { guard, ifRevision: 0n });
+          await store.put(`lines/${room}/${count}`, line, { ifRevision: 0n, ...(store.caps.guards && { guard }) });
           publish(line);
           return `line ${++count} on ${id}`;
         },
