@@ -27,7 +27,7 @@ it('every public call that returns a promise has either a row or one reason why 
   const tables = [...Object.values({ ...QUICK_TABLES, ...SLOW_TABLES }), sqlServerTable({} as DatabaseFixture)];
   const tested = new Set(tables.flatMap(({ rows }) => Object.keys(rows).map((name) => name.split(',')[0]!)));
   const exempt = Object.values(EXEMPT).flatMap((names) => names.trim().split(/\s+/));
-  // These two return the methods that the user has defined.
-  const calls = [...readPublicCalls(), 'RpcClient.service', 'StateClient.with'];
+  // These return the methods that the user has defined.
+  const calls = [...readPublicCalls(), 'Entities.get', 'RpcClient.service', 'StateClient.with'];
   expect([...tested, ...exempt].sort()).toEqual(calls.sort());
 });
