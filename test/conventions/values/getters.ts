@@ -128,7 +128,7 @@ export const EXEMPT_GETTERS: Readonly<Record<string, string>> = {
   'another row reads the same code': `
     Config DnsEndpoints SharedRateLimiter WrappedPolicy KubernetesEndpoints GroupMember Agent RpcServer GrpcServer
     RpcClient GrpcClient SqlJobs Shards SqlStreams FileJournal Ring Layer newerMap MergeReplica BalancedFetch wrap openStreamsClient openStreamsReplica connectStreams
-    sqlStreams.streams connectPostgresStreams connectRedisStreams connectNatsStreams`,
+    Entities sqlStreams.streams connectPostgresStreams connectRedisStreams connectNatsStreams`,
   'it returns the values of users, and has a row in values.test.ts': `
     Settings Aggregate MergedMultiRegister .query .run inDatabase Tasks.get`,
 };
