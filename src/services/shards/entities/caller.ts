@@ -19,6 +19,7 @@ export interface CallTarget {
   readonly shard: number;
   readonly signal: AbortSignal | undefined;
   readonly timeoutMs: number;
+  readonly isDetached: boolean;
 }
 
 /** The calling side: sends this process's calls to the owners of their keys. */
@@ -48,11 +49,12 @@ export class Caller {
     return ++this.#lastId;
   }
 
-  call({ key, shard, signal, timeoutMs }: CallTarget, method: string, values: readonly unknown[]): Promise<unknown> {
+  call(target: CallTarget, method: string, values: readonly unknown[]): Promise<unknown> {
+    const { key, shard, signal, timeoutMs } = target;
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     try {
       checkSignal(signal);
-      const turn = Turn.current;
+      const turn = target.isDetached ? undefined : Turn.current;
       const id = turn === undefined ? key : this.#nestedLaneId(turn, key);
       if (turn === undefined) this.lifetime.requireOpen();
       const [args, deadline] = [values.map(pack), this.shards.clock.now() + timeoutMs];

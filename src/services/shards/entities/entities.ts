@@ -1,7 +1,7 @@
 import { checkOptionKeys } from '../../../core/options.ts';
 import type { Warner } from '../../../core/report.ts';
 import { Lifetime, waitAtMost } from '../../../core/waiting/index.ts';
-import { addWork, CLOSE_MS, DRAIN_MS } from '../../../core/waiting/work.ts';
+import { addWork, CLOSE_MS, DRAIN_MS, workOf, type DrainableWork } from '../../../core/waiting/work.ts';
 import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { isReserved } from '../../../traffic/rpc/contract.ts';
 import { rpcServer, type RpcServer } from '../../../traffic/rpc/server.ts';
@@ -25,6 +25,13 @@ export type EntityRef<Methods> = {
 export interface EntityCallOptions extends CallOptions {
   /** How long a call may take, in milliseconds. @defaultValue the option of `openEntities` */
   readonly timeoutMs?: number | undefined;
+  /**
+   * Says that no entity's method awaits the call, as with a timer or a notification. It then counts as a call from
+   * outside, which is never refused as a cycle.
+   *
+   * @defaultValue false
+   */
+  readonly detached?: boolean;
 }
 
 /** The entities of one process, with counts since it opened them. */
@@ -68,7 +75,7 @@ const REFERENCE: ProxyHandler<CallTarget & { readonly caller: Caller }> = {
  * throwing a `RequestError`, whose code and message the caller gets. Any other error goes to `onError`, and closes the
  * entity, since its memory may now differ from what is stored.
  *
- * An entity may call others. A call that closes a cycle fails with `call-cycle`, whether or not it is awaited. That
+ * An entity may call others. A call that closes a cycle fails with `call-cycle`, unless it is `detached`. That
  * needs `AsyncLocalStorage`: in a browser, such calls time out.
  *
  * @throws the errors of {@link openShards}; QuorateError with code `already-served` if entities of this name are open
@@ -101,6 +108,11 @@ export async function openEntities<Methods extends object, Message = never>(
   });
 }
 
+interface EntityWork extends DrainableWork {
+  /** Set by `close`. Resolves when this process has no entity of the kind left. */
+  handover?: Promise<void>;
+}
+
 interface EntitiesParts {
   readonly store: CoordinationStore;
   readonly caller: Caller;
@@ -113,6 +125,7 @@ interface EntitiesParts {
 /** The entities of one kind, as one process sees them. Made by {@link openEntities}. */
 export class Entities<Methods extends object = object, Message = never> implements AsyncDisposable {
   readonly #parts: EntitiesParts;
+  readonly #work: EntityWork;
   readonly #subscriptions = new Map<number, ShardSubscriptions>();
 
   /** @internal */
@@ -123,7 +136,8 @@ export class Entities<Methods extends object = object, Message = never> implemen
       await this.close();
     };
     const measured = { part: this, labels: [parts.caller.settings.name] };
-    parts.caller.lifetime.defer(addWork({ kind: 'background', owner: parts.store, measured, drain }));
+    this.#work = { kind: 'background', owner: parts.store, measured, drain };
+    parts.caller.lifetime.defer(addWork(this.#work));
   }
 
   /**
@@ -133,17 +147,18 @@ export class Entities<Methods extends object = object, Message = never> implemen
    * process, or of one entity, run in the order in which they were made.
    *
    * A call rejects with outcome `failed` if it did not run: `overloaded`, `open-failed`, `unknown-method`, `closed`, or
-   * `timeout` while there was no owner. After `connection-lost`, `shard-moved`, `internal` and any other `timeout`, it
-   * may have run.
+   * `timeout` while there was no owner. After `connection-lost`, `shard-moved`, `internal`, `dependency-failed` and any
+   * other `timeout`, it may have run.
    *
    * @param key - 1 to 255 bytes
    * @throws InvalidOptionError
    */
   get(key: string, options?: EntityCallOptions): EntityRef<Methods> {
     const { caller, warner } = this.#parts;
-    if (options !== undefined) checkOptionKeys('get', options, 'signal timeoutMs', warner);
+    if (options !== undefined) checkOptionKeys('get', options, 'signal timeoutMs detached', warner);
     const timeoutMs = options?.timeoutMs === undefined ? caller.settings.timeoutMs : checkTimeout(options.timeoutMs);
-    const target = { caller, key, shard: caller.shards.shardOf(key), signal: options?.signal ?? undefined, timeoutMs };
+    const [shard, isDetached] = [caller.shards.shardOf(key), options?.detached === true];
+    const target = { caller, key, shard, signal: options?.signal ?? undefined, timeoutMs, isDetached };
     return new Proxy(target, REFERENCE) as unknown as EntityRef<Methods>;
   }
 
@@ -186,11 +201,13 @@ export class Entities<Methods extends object = object, Message = never> implemen
    * get `drainMs` to finish, and then so do this process's own calls. Closing twice is harmless.
    */
   close(): Promise<void> {
-    const { caller, server, drainMs } = this.#parts;
+    const { store, caller, server, drainMs } = this.#parts;
     const { shards } = caller;
     return caller.lifetime.close(async () => {
       for (const subscriptions of this.#subscriptions.values()) subscriptions.close();
-      await shards.drain();
+      await (this.#work.handover = shards.drain());
+      // Other kinds of entities that are closing may still call this one.
+      await Promise.all(workOf([store]).flatMap((work: EntityWork) => work.handover ?? []));
       await waitAtMost({ clock: shards.clock, timeoutMs: drainMs }, caller.untilIdle());
       await shards.close();
       await server.close({ timeoutMs: CLOSE_MS });

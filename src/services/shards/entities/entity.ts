@@ -1,7 +1,7 @@
 import { isPromise } from '../../../core/callback-results.ts';
 import { ClosedError, InvalidOptionError, isQuorateError } from '../../../core/errors.ts';
 import { isUsersOwn } from '../../../core/outcome.ts';
-import { linkAbort, runObserved } from '../../../core/waiting/index.ts';
+import { linkAbort, runObserved, sleepInBackground } from '../../../core/waiting/index.ts';
 import { RequestError } from '../../../host/requests/request.ts';
 import type { ServedCall } from '../../../traffic/rpc/call-context.ts';
 import { isReserved } from '../../../traffic/rpc/contract.ts';
@@ -99,12 +99,18 @@ export class Entity {
     queue.add(call);
     host.counts.queued++;
     const chain = input[5];
-    if (chain !== undefined) host.clock.after(PROBE_AFTER_MS, () => void this.#refuseIfDeadlocked(call, chain));
+    if (chain !== undefined) void this.#refuseIfDeadlocked(call, chain);
     return call.promise;
   }
 
   async #refuseIfDeadlocked(call: QueuedCall, chain: readonly string[]): Promise<void> {
-    const cycle = this.#queue?.has(call) === true ? await this.turn!.findCycle(chain, []) : null;
+    const probeAfter = async (ms: number): Promise<readonly string[] | null> => {
+      await sleepInBackground(this.shard.host.clock, ms);
+      return this.#queue?.has(call) === true ? this.turn!.findCycle(chain, []) : null;
+    };
+    let cycle = await probeAfter(PROBE_AFTER_MS);
+    // Several entities may find the cycle, and one refusal ends it. So all but the first by name wait and look again.
+    if (cycle?.some((path) => path < this.path) === true) cycle = await probeAfter(10 * PROBE_AFTER_MS);
     if (cycle !== null) this.#reject(call, cycleError(cycle));
   }
 
@@ -168,7 +174,9 @@ export class Entity {
       this.shard.owned.requireValid();
       packed = pack(value);
     } catch (error) {
-      return this.#fail(error);
+      return this.#fail(
+        isQuorateError(error, 'not-encodable') ? new TypeError(error.message, { cause: error }) : error,
+      );
     }
     this.#endTurn();
     return packed;

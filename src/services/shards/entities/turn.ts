@@ -78,6 +78,7 @@ export function cycleOf(chain: readonly string[], called: string): readonly stri
 
 /** The error of a call that would wait for itself. */
 export function cycleError(cycle: readonly string[]): RequestError {
-  const remedy = 'pass the data as an argument or a result, or make one of the calls after its method has returned';
+  const remedy =
+    'pass the data as an argument or a result, or use get(key, { detached: true }) for a call that no method awaits';
   return new RequestError('call-cycle', `these entities would wait for each other: ${cycle.join(' -> ')}; ${remedy}`);
 }

@@ -47,12 +47,11 @@ it('refuses a call from open to the entity itself', async () => {
   expect(await world.rejection(web.get('x').place())).toMatchObject({ code: 'call-cycle' });
 });
 
-it.each([2, 3, 4])('ends a deadlock of %i calls that began separately', async (count) => {
+it.each([2, 3, 4])('refuses one of %i calls that began separately and wait for each other', async (count) => {
   const { world, relay } = await setUp();
   const calls = Array.from({ length: count }, (_, n) => relay(20, keyIn(n), keyIn((n + 1) % count)));
   const results = await world.settled(Promise.all(calls.map((call) => call.catch((error) => error.code))));
-  expect(results).toContain('call-cycle');
-  expect(results.filter((result) => result !== 'call-cycle' && result !== 'end')).toEqual([]);
+  expect(results.filter((result) => result !== 'end')).toEqual(['call-cycle']);
 });
 
 it('lets calls wait in a line that is no cycle', async () => {
@@ -104,4 +103,27 @@ it('hands over an entity that other entities call without a pause', async () => 
   isDone = true;
   await world.settled(Promise.all(callers));
   expect(world.errors).toEqual([]);
+});
+
+it('lets a detached call wait for the method that made it', async () => {
+  const { world, roomsOf, web } = await setUp();
+  let later: Promise<unknown> | undefined;
+  world.scripts['notify'] = ({ id, key }) => {
+    later = roomsOf(id).get(key, { detached: true }).run('relay', 0);
+    return world.sleep(100);
+  };
+  await world.settled(web.get('x').run('notify'));
+  expect(await world.settled(later!)).toBe('end');
+});
+
+it('lets a method call another kind of entity while both close with their store', async () => {
+  const world = new World();
+  const store = world.open();
+  const tellers = await world.start('a', { name: 'tellers' }, store);
+  const accounts = await world.start('a', { transport: tellers.transport }, store);
+  await world.start('b');
+  world.scripts['transfer'] = () => world.sleep(2000).then(() => accounts.get(keyIn(0)).place());
+  const transfer = tellers.get('x').run('transfer');
+  await world.run(10);
+  expect(await world.settled(Promise.all([transfer, store.close()]))).toEqual(['b', undefined]);
 });
