@@ -1,5 +1,5 @@
 import { LAST_RELEASE } from '../../scripts/release/last.js';
-import { otherBuilds } from '../compare/builds.ts';
+import { CURRENT_BUILD, otherBuilds } from '../compare/builds.ts';
 import { Pair } from '../entities/pair.ts';
 import type { Load } from '../entities/subject.ts';
 import type { Case, Suite } from '../harness.ts';
@@ -9,6 +9,12 @@ export const defaults = { seconds: 0.1, rounds: 5 };
 
 const [FEW, MANY] = [1000, 1_000_000];
 
+/** A pair and its label for each build. Previous release: it has no entities. */
+function ourPairs(): (readonly [Pair, string | undefined])[] {
+  const others = otherBuilds().filter((build) => build.peer !== `quorate@${LAST_RELEASE.version}`);
+  return [CURRENT_BUILD, ...others].map((build) => [new Pair('ours', FEW, build), build.peer]);
+}
+
 function callCase(stage: string, name: string, pair: Pair, load: Load, by?: string): Case {
   const measure = (seconds: number) => pair.load(load, seconds);
   return { ...pair.lifecycle, ...(by !== undefined && { peer: by }), stage, name, unit: 'ops/s', measure };
@@ -16,12 +22,10 @@ function callCase(stage: string, name: string, pair: Pair, load: Load, by?: stri
 
 /** Remote calls with 128 bytes each way, beside plain RPC, Effect's cluster and other builds. */
 function calls(): Case[] {
-  const builds = otherBuilds().filter(({ peer: by }) => by !== `quorate@${LAST_RELEASE.version}`); // has no entities
   const contenders = [
-    [new Pair('ours', FEW), undefined],
+    ...ourPairs(),
     [new Pair('rpc', FEW), 'plain RPC'],
     [new Pair('effect', FEW), peer('effect')],
-    ...builds.map((build) => [new Pair('ours', FEW, build), build.peer] as const),
   ] as const;
   const loads = [1, 64].flatMap((calls) =>
     [FEW, 1].flatMap((keys) => (['sync', 'async'] as const).map((method) => ({ calls, keys, method }))),
@@ -54,19 +58,22 @@ function growth(): Case[] {
 
 /** Messages of 128 bytes that the subscribers of another process receive. */
 function subscriptions(): Case[] {
-  const pair = new Pair('ours', FEW);
+  const pairs = ourPairs();
   const shapes = [
     ['1 subscriber', 1, 1],
     ['1,000 subscribers of one key', 1, FEW],
     ['1,000 keys with a subscriber each', FEW, 1],
   ] as const;
-  return shapes.map(([name, keys, subscribers]) => ({
-    ...pair.lifecycle,
-    stage: 'subscriptions',
-    name: `messages, ${name}`,
-    unit: 'ops/s',
-    measure: (seconds) => pair.caller.run('receive', keys, subscribers, seconds),
-  }));
+  return shapes.flatMap(([name, keys, subscribers]) =>
+    pairs.map(([pair, by]): Case => ({
+      ...pair.lifecycle,
+      ...(by !== undefined && { peer: by }),
+      stage: 'subscriptions',
+      name: `messages, ${name}`,
+      unit: 'ops/s',
+      measure: (seconds) => pair.caller.run('receive', keys, subscribers, seconds),
+    })),
+  );
 }
 
 /** Measures entities between two processes over TCP. */
