@@ -58,10 +58,11 @@ export class NumberMap<Value extends object> {
     return true;
   }
 
-  /** All values as of this call, in the order of their keys. */
-  values(): Value[] {
+  /** The values that match as of this call, by default all, in the order of their keys. */
+  values(matches: (value: Value) => boolean = () => true): Value[] {
     const [keys, values, slots] = [this.#keys, this.#values, [] as number[]];
-    for (let slot = 0; slot < values.length; slot++) if (values[slot] !== undefined) slots.push(slot);
+    for (let slot = 0; slot < values.length; slot++)
+      if (values[slot] !== undefined && matches(values[slot]!)) slots.push(slot);
     return slots.sort((a, b) => keys[a]! - keys[b]!).map((slot) => values[slot]!);
   }
 

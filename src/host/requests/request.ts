@@ -344,6 +344,14 @@ export class ChannelRequests implements Requests {
     return this.#server.tryReply(context, value);
   }
 
+  /** Cancels the pending requests that were made with these hooks. Unlike a signal, this costs a request nothing. */
+  cancelAll(hooks: RequestHooks, reason: unknown): void {
+    for (const pending of this.#pending.values(({ waiter }) => waiter.hooks === hooks)) {
+      this.#cancel(pending);
+      pending.waiter.reject(reason);
+    }
+  }
+
   serve(handler: RequestHandler): void {
     this.#server.handler = handler;
   }

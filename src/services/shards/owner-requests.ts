@@ -1,7 +1,7 @@
 import { QuorateError } from '../../core/errors.ts';
 import type { Transport } from '../../core/transport.ts';
-import { longLivedController, withAnySignal } from '../../core/waiting/index.ts';
 import { MemberAddresses } from '../../host/driver/member-addresses.ts';
+import type { RequestHooks } from '../../host/requests/late-requests.ts';
 import { MIN_TIMEOUT_MS, toWireTimeout } from '../../traffic/rpc/attempts.ts';
 import { Endpoint } from '../../traffic/rpc/endpoint.ts';
 import type { CallBody } from '../../traffic/rpc/wire.ts';
@@ -25,8 +25,8 @@ interface OwnerRequest {
 export class OwnerRequests {
   readonly #shards: Shards;
   readonly #endpoint: Endpoint;
-  /** For each shard, the owner that was called last, and the controller that ends the calls to it. */
-  readonly #called = new Map<number, { readonly token: bigint; readonly lost: AbortController }>();
+  /** For each shard, the owner that was called last, and the hooks that identify the requests to it. */
+  readonly #called = new Map<number, { readonly token: bigint; readonly hooks: RequestHooks }>();
   readonly #statuses: ReturnType<Shards['watch']>;
 
   constructor(shards: Shards, transport: Transport, channel?: string) {
@@ -47,13 +47,8 @@ export class OwnerRequests {
     const timeoutMs = toWireTimeout(Math.max(MIN_TIMEOUT_MS, leftMs));
     const body: CallBody = [request.head, request.input, timeoutMs];
     this.#endCallsIfMoved(shard);
-    const { lost } = this.#called.getOrInsertComputed(shard, () => ({
-      token: owner.token,
-      lost: longLivedController(),
-    }));
-    const send = (signal: AbortSignal): Promise<unknown> =>
-      this.#endpoint.requests.request(owner.id, body, { timeoutMs, signal });
-    return request.signal === undefined ? send(lost.signal) : withAnySignal([request.signal, lost.signal], send);
+    const { hooks } = this.#called.get(shard) ?? this.#called.getOrInsert(shard, { token: owner.token, hooks: {} });
+    return this.#endpoint.requests.request(owner.id, body, { timeoutMs, signal: request.signal }, hooks);
   }
 
   /** Called when a server announces its shutdown. Does nothing, since only the store decides where calls go. */
@@ -85,7 +80,7 @@ export class OwnerRequests {
     this.#called.delete(shard);
     const message = `the owner of shard ${shard} has lost it without answering; retry only if the call is idempotent`;
     this.#shards.clock.after(LATE_ANSWER_MS, () =>
-      called.lost.abort(new QuorateError('shard-moved', message, { outcome: 'unknown' })),
+      this.#endpoint.requests.cancelAll(called.hooks, new QuorateError('shard-moved', message, { outcome: 'unknown' })),
     );
   }
 }
