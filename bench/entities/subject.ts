@@ -72,4 +72,6 @@ const commands = {
 
 export type Commands = typeof commands;
 
-answer<[keyof Commands, ...unknown[]]>(([name, ...args]) => Reflect.apply(commands[name], undefined, args));
+answer<[keyof Commands, ...unknown[]]>(([name, ...args]) =>
+  (commands[name] as (...args: unknown[]) => unknown)(...args),
+);
