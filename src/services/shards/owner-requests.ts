@@ -27,6 +27,8 @@ export class OwnerRequests {
   readonly #endpoint: Endpoint;
   /** For each shard, the owner that was called last, and the hooks that identify the requests to it. */
   readonly #called = new Map<number, { readonly token: bigint; readonly hooks: RequestHooks }>();
+  /** The tokens of the owners that have just announced their shutdown. */
+  readonly #leaving = new Set<bigint>();
   readonly #statuses: ReturnType<Shards['watch']>;
 
   constructor(shards: Shards, transport: Transport, channel?: string) {
@@ -44,6 +46,8 @@ export class OwnerRequests {
     request: OwnerRequest,
     leftMs: number,
   ): Promise<unknown> {
+    if (this.#leaving.size > 0 && this.#leaving.has(owner.token))
+      return Promise.reject(new QuorateError('draining', `${owner.id} is shutting down`));
     const timeoutMs = toWireTimeout(Math.max(MIN_TIMEOUT_MS, leftMs));
     const body: CallBody = [request.head, request.input, timeoutMs];
     this.#endCallsIfMoved(shard);
@@ -51,8 +55,16 @@ export class OwnerRequests {
     return this.#endpoint.requests.request(owner.id, body, { timeoutMs, signal: request.signal }, hooks);
   }
 
-  /** Called when a server announces its shutdown. Does nothing, since only the store decides where calls go. */
-  serverLeaves(): void {}
+  /**
+   * Called when a server announces its shutdown. Until the store shows that its shards have moved, a request to it could
+   * be lost with its transport, and have an unknown outcome.
+   */
+  serverLeaves(id: string): void {
+    const owners = this.#shards.status().owners.map((_, shard) => this.#shards.listedOwner(shard));
+    const tokens = owners.flatMap((owner) => (owner?.id === id ? [owner.token] : []));
+    for (const token of tokens) this.#leaving.add(token);
+    this.#shards.clock.after(LATE_ANSWER_MS, () => tokens.forEach((token) => this.#leaving.delete(token)));
+  }
 
   async close(): Promise<void> {
     await this.#statuses.return?.();

@@ -134,16 +134,15 @@ const REJOIN_DELAY_MS = 100;
  * InvalidOptionError
  */
 export function openShards(store: CoordinationStore, options: ShardsOptions): Promise<Shards> {
-  return joinShards(store, options, false);
+  return joinShards(store, options, {});
 }
 
-/**
- * Like {@link openShards}.
- *
- * @param spreads - whether to assign the larger shares by member name, which spreads many small shard sets over the
- *   processes
- */
-export async function joinShards(store: CoordinationStore, options: ShardsOptions, spreads: boolean): Promise<Shards> {
+/** Like {@link openShards}, for the parts that are built on shards. */
+export async function joinShards(
+  store: CoordinationStore,
+  options: ShardsOptions,
+  internal: Pick<MembershipSettings, 'spreads' | 'isDrainedByOwner'>,
+): Promise<Shards> {
   const keys = 'name count run owns id address ttlMs drainMs joinDelayMs unsafe signal onError log';
   checkOptionKeys('openShards', options, keys);
   const owns = options.owns ?? true;
@@ -154,7 +153,7 @@ export async function joinShards(store: CoordinationStore, options: ShardsOption
     store,
     clock,
     name,
-    spreads,
+    ...internal,
     waitsUntil: clock.now() + checkNumber('joinDelayMs', options.joinDelayMs ?? 0, { min: 0, integer: false }),
     view: new ShardView(name),
     count: checkNumber('count', options.count, { min: 1, max: MAX_SHARDS }),
@@ -212,7 +211,7 @@ export class Shards implements AsyncDisposable {
     this.#settings = { ...settings, changed: () => this.#notifyChange() };
     const drain = async (handlersEnded?: Promise<unknown>): Promise<void> => {
       await handlersEnded;
-      await this.drain();
+      if (settings.isDrainedByOwner !== true) await this.drain();
     };
     const release = addWork({ kind: 'background', owner: settings.store, drain });
     this.#running = holdProcessUntil(settings.clock, this.#run(ttlMs)).finally(release);
@@ -328,9 +327,9 @@ export class Shards implements AsyncDisposable {
     return owner?.term === '' ? undefined : owner;
   }
 
-  /** Whether any process takes shards. @internal */
-  get hasMembers(): boolean {
-    return this.#settings.view.members.size > 0;
+  /** How many processes take shards. @internal */
+  get memberCount(): number {
+    return this.#settings.view.members.size;
   }
 
   /** Hands all shards over and takes no more, but keeps following the owners. @internal */

@@ -23,12 +23,16 @@ export class Waiters {
    *
    * @throws OverloadedError; ClosedError
    */
-  async until<Found>(check: () => Found | undefined, limit: Omit<WaitLimit, 'clock'>): Promise<Found | undefined> {
+  async until<Found>(
+    check: () => Found | undefined,
+    limit: Omit<WaitLimit, 'clock'>,
+    maxWaiting = MAX_WAITING,
+  ): Promise<Found | undefined> {
     this.lifetime.requireOpen();
     const immediate = check();
     if (immediate !== undefined) return immediate;
-    if (this.#calls.size >= MAX_WAITING)
-      throw new OverloadedError(`the queue of calls waiting for ${this.#description}`, MAX_WAITING);
+    if (this.#calls.size >= maxWaiting)
+      throw new OverloadedError(`the queue of calls waiting for ${this.#description}`, maxWaiting);
     return this.#calls.until({ ...limit, clock: this.#clock }, check);
   }
 

@@ -1,4 +1,3 @@
-import { ClosedError } from '../../../core/errors.ts';
 import type { Report } from '../../../core/report.ts';
 import { systemSeed } from '../../../core/system.ts';
 import { backOffMs, checkSignal, Lifetime } from '../../../core/waiting/index.ts';
@@ -39,7 +38,7 @@ export class Caller {
     this.settings = settings;
     this.shards = shards;
     this.report = report;
-    this.lifetime = new Lifetime(`the entities ${settings.name}`);
+    this.lifetime = new Lifetime(`the entity set ${settings.name}`);
     this.owners = new OwnerRequests(shards, settings.transport, settings.channel);
     // Unique among processes and restarts. The slot in an `AttemptLog` is not random, so that simulations repeat.
     this.#lastId = systemSeed() * 2 ** 20 + (hashKey32(shards.id) % SLOTS);
@@ -54,9 +53,10 @@ export class Caller {
     const { promise, resolve, reject } = Promise.withResolvers<unknown>();
     try {
       checkSignal(signal);
-      const turn = target.isDetached ? undefined : Turn.current;
+      const { current } = Turn;
+      const turn = target.isDetached ? undefined : current;
       const id = turn === undefined ? key : this.#nestedLaneId(turn, key);
-      if (turn === undefined) this.lifetime.requireOpen();
+      if (current === undefined) this.lifetime.requireOpen();
       const [args, deadline] = [values.map(pack), this.shards.clock.now() + timeoutMs];
       const lane = this.#lanes.get(id) ?? this.#lanes.getOrInsert(id, new Lane(this, id, key, shard));
       lane.add({ promise, resolve, reject, method, args, turn, signal, timeoutMs, deadline, cancelWait: undefined });
@@ -80,17 +80,17 @@ export class Caller {
   /**
    * Waits before the next attempt, or until the shard has another owner.
    *
-   * @throws ClosedError, also if this was the last process that took shards; OverloadedError
+   * @throws ClosedError, also if this was the last process that took shards; OverloadedError beyond `maxWaiting`
    */
-  async backOff(shard: number, tried: ListedOwner | undefined, failures: number): Promise<void> {
+  async backOff(shard: number, tried: ListedOwner | undefined, failures: number, maxWaiting: number): Promise<void> {
     const { shards } = this;
     const hasMoved = (): true | undefined => {
       const owner = shards.listedOwner(shard);
       if (owner !== undefined) return owner.token !== tried?.token || undefined;
-      if (this.lifetime.isClosed && !shards.hasMembers) throw new ClosedError(`the entities ${this.settings.name}`);
+      if (shards.memberCount === 0) this.lifetime.requireOpen();
       return undefined;
     };
-    await shards.waiters.until(hasMoved, { timeoutMs: backOffMs(OWNER_BACKOFF, failures, shards.random) });
+    await shards.waiters.until(hasMoved, { timeoutMs: backOffMs(OWNER_BACKOFF, failures, shards.random) }, maxWaiting);
   }
 
   /** @throws RequestError with code `call-cycle` if the called entity waits for this turn */

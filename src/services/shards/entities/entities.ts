@@ -1,18 +1,21 @@
+import { QuorateError } from '../../../core/errors.ts';
 import { checkOptionKeys } from '../../../core/options.ts';
 import type { Warner } from '../../../core/report.ts';
-import { Lifetime, waitAtMost } from '../../../core/waiting/index.ts';
+import { Lifetime, sleep, waitAtMost } from '../../../core/waiting/index.ts';
 import { addWork, CLOSE_MS, DRAIN_MS, workOf, type DrainableWork } from '../../../core/waiting/work.ts';
 import type { CallOptions } from '../../../host/requests/call-options.ts';
 import { isReserved } from '../../../traffic/rpc/contract.ts';
+import { Endpoint } from '../../../traffic/rpc/endpoint.ts';
 import { rpcServer, type RpcServer } from '../../../traffic/rpc/server.ts';
 import { createStoreReporter, warnerFor } from '../../coordination/background.ts';
 import type { CoordinationStore } from '../../coordination/store.ts';
 import { signalOf } from '../../coordination/waits.ts';
-import { openShards, type ShardsStatus } from '../shards.ts';
+import { joinShards, type ShardsStatus } from '../shards.ts';
 import { Caller, type CallTarget } from './caller.ts';
 import { EntityHost } from './host.ts';
 import { checkEntityOptions, checkTimeout, type EntitiesOptions, type EntityCloseReason } from './options.ts';
 import { ShardSubscriptions, type EntityEvent } from './subscriptions.ts';
+import { MAX_CALLS } from './wire.ts';
 
 /** Calls one entity, wherever it is. It has the entity's methods, each of which returns a promise. */
 export type EntityRef<Methods> = {
@@ -55,8 +58,8 @@ export interface EntitiesStatus {
   readonly shards: ShardsStatus;
 }
 
-/** The limit on the open calls to all entities of a process. The server also refuses calls when its heap is full. */
-const MAX_CALLS = 100_000;
+/** How long other processes may take to learn that shards have moved. */
+const LINGER_MS = 500;
 
 /** Turns each property of a reference into a call. `await` and `JSON.stringify` must not call the entity. */
 const REFERENCE: ProxyHandler<CallTarget & { readonly caller: Caller }> = {
@@ -65,13 +68,14 @@ const REFERENCE: ProxyHandler<CallTarget & { readonly caller: Caller }> = {
     return (...args: unknown[]) => target.caller.call(target, name, args);
   },
   ownKeys: () => [],
+  getPrototypeOf: () => Caller.prototype, // codecs then refuse a reference, instead of sending `{}`
 };
 
 /**
  * Gives each key one live object, in one process at a time, which any process can call. Resolves without waiting for
  * this process to get shards. Keeps the process alive until it is closed.
  *
- * Arguments, results and messages are copied. They may be plain data, dates and bytes. A method refuses a call by
+ * Arguments, results and messages are copied. They may be plain data with dates and bytes, or a bigint. A method refuses a call by
  * throwing a `RequestError`, whose code and message the caller gets. Any other error goes to `onError`, and closes the
  * entity, since its memory may now differ from what is stored.
  *
@@ -93,25 +97,18 @@ export async function openEntities<Methods extends object, Message = never>(
     reportEntity(error, `${name}/${key}`),
   );
   const server = rpcServer({ services: [host.service], clock, log: options.log, onError() {} }); // entities report
+  if (Endpoint.of(transport, clock, channel).isServing)
+    throw new QuorateError('already-served', `the entities ${name} are open on this transport; use that object`);
   server.listenOn(transport, MAX_CALLS, channel);
   const shards = await Lifetime.closeOnFailure(server, () =>
-    openShards(store, { ...shardsOptions, run: (shard) => host.serve(shard) }),
+    joinShards(store, { ...shardsOptions, run: (shard) => host.serve(shard) }, { isDrainedByOwner: true }),
   );
   const caller = new Caller(settings, shards, createStoreReporter(store, options, 'a subscription to entities failed'));
-  return new Entities({
-    store,
-    caller,
-    host,
-    server,
-    warner: warnerFor(store, options),
-    drainMs: options.drainMs ?? DRAIN_MS,
-  });
+  return new Entities({ store, caller, host, server, warner: warnerFor(store, options) });
 }
 
-interface EntityWork extends DrainableWork {
-  /** Set by `close`. Resolves when this process has no entity of the kind left. */
-  handover?: Promise<void>;
-}
+/** The steps of `close` that the kinds of entities on a store take together, because they may call each other. */
+type ClosingSteps = Partial<Record<'turns' | 'handover', Promise<unknown>>>;
 
 interface EntitiesParts {
   readonly store: CoordinationStore;
@@ -119,13 +116,12 @@ interface EntitiesParts {
   readonly host: EntityHost;
   readonly server: RpcServer;
   readonly warner: Warner;
-  readonly drainMs: number;
 }
 
 /** The entities of one kind, as one process sees them. Made by {@link openEntities}. */
 export class Entities<Methods extends object = object, Message = never> implements AsyncDisposable {
   readonly #parts: EntitiesParts;
-  readonly #work: EntityWork;
+  readonly #work: DrainableWork & ClosingSteps;
   readonly #subscriptions = new Map<number, ShardSubscriptions>();
 
   /** @internal */
@@ -197,19 +193,30 @@ export class Entities<Methods extends object = object, Message = never> implemen
   }
 
   /**
-   * Shuts down gracefully. It ends this process's subscriptions, and hands its keys to other processes. Running methods
-   * get `drainMs` to finish, and then so do this process's own calls. Closing twice is harmless.
+   * Shuts down gracefully. It ends this process's subscriptions, lets running methods finish, hands its keys to other
+   * processes, and waits for its own calls. Closing twice is harmless.
+   *
+   * Close kinds that call each other at the same time, as closing their store does. When the last process closes, a
+   * call from the option `close` to another entity fails.
    */
   close(): Promise<void> {
-    const { store, caller, server, drainMs } = this.#parts;
-    const { shards } = caller;
+    const { store, caller, host, server } = this.#parts;
+    const { shards, settings } = caller;
+    const { ordered } = settings.transport.channel(settings.channel).supports;
+    const limit = { clock: shards.clock, timeoutMs: Math.min(settings.drainMs, DRAIN_MS) };
+    const withOtherKinds = async (step: keyof ClosingSteps, own: Promise<unknown>): Promise<unknown> => {
+      await (this.#work[step] = own);
+      return Promise.all(workOf([store]).flatMap((work: DrainableWork & ClosingSteps) => work[step] ?? []));
+    };
     return caller.lifetime.close(async () => {
       for (const subscriptions of this.#subscriptions.values()) subscriptions.close();
-      await (this.#work.handover = shards.drain());
-      // Other kinds of entities that are closing may still call this one.
-      await Promise.all(workOf([store]).flatMap((work: EntityWork) => work.handover ?? []));
-      await waitAtMost({ clock: shards.clock, timeoutMs: drainMs }, caller.untilIdle());
+      const isLast = shards.owns && shards.memberCount <= 1;
+      await withOtherKinds('turns', waitAtMost(limit, host.finishTurns(isLast ? caller.untilIdle() : undefined)));
+      await withOtherKinds('handover', shards.drain());
+      await waitAtMost(limit, caller.untilIdle());
       await shards.close();
+      // A transport without connections cannot tell callers that this process is gone, so refuse their calls for a while.
+      if (shards.owns && !isLast && !ordered) await sleep(shards.clock, LINGER_MS);
       await server.close({ timeoutMs: CLOSE_MS });
       await caller.owners.close();
     });

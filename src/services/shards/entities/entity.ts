@@ -1,5 +1,5 @@
 import { isPromise } from '../../../core/callback-results.ts';
-import { ClosedError, InvalidOptionError, isQuorateError } from '../../../core/errors.ts';
+import { ClosedError, InvalidOptionError, isQuorateError, TimeoutError } from '../../../core/errors.ts';
 import { isUsersOwn } from '../../../core/outcome.ts';
 import { linkAbort, runObserved, sleepInBackground } from '../../../core/waiting/index.ts';
 import { RequestError } from '../../../host/requests/request.ts';
@@ -74,7 +74,7 @@ export class Entity {
   }
 
   #endTurn(): void {
-    this.turn!.isRunning = false;
+    this.turn!.end();
     const next = this.#firstWaiting();
     if (next !== undefined) {
       this.#dequeue(next);
@@ -89,6 +89,7 @@ export class Entity {
     const { host } = this.shard;
     const queue = (this.#queue ??= new Set());
     const { maxQueued } = host.settings;
+    this.#reportIfStuck();
     if (queue.size >= maxQueued) this.#firstWaiting();
     if (queue.size >= maxQueued)
       throw new RequestError(
@@ -101,6 +102,15 @@ export class Entity {
     const chain = input[5];
     if (chain !== undefined) void this.#refuseIfDeadlocked(call, chain);
     return call.promise;
+  }
+
+  /** Reports once per turn that it has kept calls waiting for longer than their timeout. Only a move ends such a turn. */
+  #reportIfStuck(): void {
+    const { host } = this.shard;
+    const [turn, now, { timeoutMs }] = [this.turn!, host.clock.now(), host.settings];
+    if (now - (turn.blocksSince ??= now) < timeoutMs) return;
+    turn.blocksSince = Infinity;
+    host.report(new TimeoutError(`a method of ${this.path}, for which other calls wait,`, timeoutMs), this.key);
   }
 
   async #refuseIfDeadlocked(call: QueuedCall, chain: readonly string[]): Promise<void> {
@@ -143,9 +153,9 @@ export class Entity {
     } catch (error) {
       return this.#fail(error);
     }
-    if (!isPromise(result)) return this.#succeed(result);
+    if (!isPromise(result)) return this.#succeed(result, input);
     return Promise.resolve(result).then(
-      (value) => this.#succeed(value),
+      (value) => this.#succeed(value, input),
       (error: unknown) => this.#fail(error),
     );
   }
@@ -168,14 +178,16 @@ export class Entity {
   }
 
   /** Encodes the result within the turn, since it may be part of the state that the next call changes. */
-  #succeed(value: unknown): unknown {
+  #succeed(value: unknown, [, method]: CallInput): unknown {
     let packed: unknown;
     try {
       this.shard.owned.requireValid();
       packed = pack(value);
     } catch (error) {
       return this.#fail(
-        isQuorateError(error, 'not-encodable') ? new TypeError(error.message, { cause: error }) : error,
+        isQuorateError(error, 'not-encodable')
+          ? new TypeError(`the result of ${method} cannot be sent: ${error.message}`)
+          : error,
       );
     }
     this.#endTurn();
@@ -191,7 +203,7 @@ export class Entity {
     if (!isUsersOwn(error) && !isCycle) shard.host.report(error, this.key);
     if (isRefusal || this.#object === undefined) this.#endTurn();
     else {
-      this.turn!.isRunning = false;
+      this.turn!.end();
       shard.feeds.publish(this.key, null); // the call may have stored a change, and not published it
       void this.close(shard.isValid ? 'failed' : 'lost');
     }

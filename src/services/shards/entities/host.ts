@@ -43,6 +43,7 @@ export class EntityHost {
   readonly #shards = new Map<number, HostedShard>();
   readonly #attempts = new AttemptLog();
   #closing = 0;
+  #isLastAndClosing = false;
   #cancelSweep: Cancel | undefined;
 
   constructor(settings: EntitySettings, count: number, clock: Clock, report: Report<[key: string]>) {
@@ -71,6 +72,22 @@ export class EntityHost {
     await shard.serve();
     this.#shards.delete(owned.shard);
     if (this.#shards.size === 0) this.#cancelSweep = void this.#cancelSweep?.();
+  }
+
+  /**
+   * Waits for the running turns, while this process still owns the entities that they may call.
+   *
+   * @param ownCalls - given if no other process could take those calls. Other processes' calls are then refused, and this
+   * waits until all calls have ended
+   */
+  async finishTurns(ownCalls?: Promise<void>): Promise<void> {
+    this.#isLastAndClosing = ownCalls !== undefined;
+    await ownCalls;
+    let turns;
+    do {
+      const entities = this.#shards.values().flatMap((shard) => shard.entities.values());
+      turns = await Promise.all(entities.flatMap(({ turn }) => (turn === undefined ? [] : [turn.ended])));
+    } while (this.#isLastAndClosing && turns.length > 0);
   }
 
   /** Records that a call is refused, so that the calls behind it are refused too. Returns its error. */
@@ -102,11 +119,13 @@ export class EntityHost {
   }
 
   #call(input: CallInput, context: ServedCall): unknown {
-    const [key, , , id, after] = input;
+    const [key, , , id, after, chain] = input;
     if (this.#attempts.wasTaken(id)) return this.#answerDuplicate();
     const number = shardOf(key, this.#count);
     const shard = this.#shards.get(number);
-    if (shard?.admits(input) !== true || !this.#attempts.isNext(id, after)) throw this.refuse(input, number);
+    const isTooLate = this.#isLastAndClosing && chain === undefined && context.from !== this.settings.transport.id;
+    if (isTooLate || shard?.admits(input) !== true || !this.#attempts.isNext(id, after))
+      throw this.refuse(input, number);
     this.#attempts.record(id, true);
     return shard.entityOf(key).call(input, context);
   }

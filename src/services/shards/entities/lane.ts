@@ -10,7 +10,7 @@ import { isQueueFull } from '../../../traffic/rpc/queue-retries.ts';
 import type { ListedOwner } from '../layout.ts';
 import type { Caller } from './caller.ts';
 import type { NestedCalls, Turn } from './turn.ts';
-import { HEADS, unpack, type CallInput, type ProbeInput } from './wire.ts';
+import { HEADS, MAX_CALLS, unpack, type CallInput, type ProbeInput } from './wire.ts';
 
 /** A call that has not been answered. */
 export interface LaneCall extends PromiseWithResolvers<unknown> {
@@ -145,7 +145,7 @@ export class Lane implements NestedCalls {
     const caller = this.#caller;
     this.#state = 'backing-off';
     try {
-      await caller.backOff(this.#shard, this.#owner, ++this.#failures);
+      await caller.backOff(this.#shard, this.#owner, ++this.#failures, MAX_CALLS);
     } catch (error) {
       for (const call of this.#calls) this.#reject(call, asRefusal(error));
     }

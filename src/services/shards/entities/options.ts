@@ -35,7 +35,7 @@ export type EntityCloseReason = 'idle' | 'limit' | 'moved' | 'lost' | 'failed';
 /** Options of {@link openEntities}. */
 export interface EntitiesOptions<Methods extends object = object, Message = never> extends Pick<
   ShardsOptions,
-  'ttlMs' | 'drainMs' | 'joinDelayMs' | 'unsafe' | 'signal' | 'onError' | 'log'
+  'ttlMs' | 'joinDelayMs' | 'unsafe' | 'signal' | 'onError' | 'log'
 > {
   /** The kind of entity, such as `rooms`: up to 40 letters, digits and `_.-`. It is also the name of its shards. */
   readonly name: string;
@@ -76,11 +76,18 @@ export interface EntitiesOptions<Methods extends object = object, Message = neve
    * @defaultValue 30000: twice the default of `ttlMs`, so that a call outlasts the crash of an owner
    */
   readonly timeoutMs?: number;
+  /**
+   * How long a shard that moves waits for running methods and for `close`, in milliseconds. Calls to its other keys
+   * wait meanwhile. A method that takes longer fails with `shard-moved`.
+   *
+   * @defaultValue 25000, so that those calls do not time out
+   */
+  readonly drainMs?: number;
 }
 
 /** Validated {@link EntitiesOptions}, with defaults filled in. */
 export interface EntitySettings extends Required<
-  Pick<EntitiesOptions, 'name' | 'transport' | 'idleMs' | 'maxOpen' | 'maxQueued' | 'timeoutMs'>
+  Pick<EntitiesOptions, 'name' | 'transport' | 'idleMs' | 'maxOpen' | 'maxQueued' | 'timeoutMs' | 'drainMs'>
 > {
   readonly open: EntitiesOptions<object, unknown>['open'];
   readonly close: EntitiesOptions['close'];
@@ -94,8 +101,8 @@ const KEYS =
 /** Splits the options into those of the entities and those of their shards. @throws InvalidOptionError */
 export function checkEntityOptions(options: EntitiesOptions<object, unknown>): [EntitySettings, ShardsOptions] {
   checkOptionKeys('openEntities', options, KEYS);
-  const { transport, open, close, idleMs, maxOpen, maxQueued, timeoutMs, count = 256 } = options;
-  const rest = pickOptions(options, 'ttlMs drainMs joinDelayMs unsafe signal onError log');
+  const { transport, open, close, idleMs, maxOpen, maxQueued, timeoutMs, drainMs = 25_000, count = 256 } = options;
+  const rest = pickOptions(options, 'ttlMs joinDelayMs unsafe signal onError log');
   const name = checkName('name', options.name, 40);
   const owns = open !== undefined;
   const address = owns ? (options.address ?? transport.status().address) : null;
@@ -111,8 +118,9 @@ export function checkEntityOptions(options: EntitiesOptions<object, unknown>): [
     maxOpen: checkNumber('maxOpen', maxOpen ?? 100_000, { min: 1 }),
     maxQueued: checkNumber('maxQueued', maxQueued ?? 1000, { min: 0 }),
     timeoutMs: checkTimeout(timeoutMs ?? 30_000),
+    drainMs,
   };
-  return [settings, { ...rest, name, count, owns, id: transport.id, ...(address !== null && { address }) }];
+  return [settings, { ...rest, name, count, drainMs, owns, id: transport.id, ...(address !== null && { address }) }];
 }
 
 /** Validates the timeout of a call. @throws InvalidOptionError */

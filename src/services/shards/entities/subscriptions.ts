@@ -135,7 +135,7 @@ export class ShardSubscriptions {
         const owner = caller.shards.listedOwner(this.#shard);
         this.#changed = new Set(this.topics.keys());
         if (owner !== undefined) await this.#follow(owner);
-        if (this.topics.size > 0) await caller.backOff(this.#shard, owner, ++this.#failures);
+        if (this.topics.size > 0) await caller.backOff(this.#shard, owner, ++this.#failures, Infinity);
       }
     } catch (error) {
       if (!isQuorateError(error, 'closed')) caller.report(error);

@@ -22,11 +22,14 @@ export interface NestedCalls {
 /** The time in which an entity runs one call, or its `close`. */
 export class Turn {
   isRunning = true;
+  /** When a call first had to wait for this turn. */
+  blocksSince: number | undefined;
   /** The entities whose calls led to this turn, the outermost first. */
   readonly callers: readonly string[];
   readonly #entity: TurnTaker;
   readonly #callerHoldsUpMove: boolean;
   #calls: Set<NestedCalls> | undefined;
+  #ended: PromiseWithResolvers<void> | undefined;
 
   constructor(entity: TurnTaker, callers: readonly string[] = [], callerHoldsUpMove = false) {
     this.#entity = entity;
@@ -52,6 +55,16 @@ export class Turn {
 
   get calls(): Set<NestedCalls> {
     return (this.#calls ??= new Set());
+  }
+
+  /** Resolves when a running turn ends. */
+  get ended(): Promise<void> {
+    return (this.#ended ??= Promise.withResolvers()).promise;
+  }
+
+  end(): void {
+    this.isRunning = false;
+    this.#ended?.resolve();
   }
 
   run<Result>(work: () => Result): Result {

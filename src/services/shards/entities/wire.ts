@@ -54,6 +54,9 @@ export const entityService = /* @__PURE__ */ (() =>
 /** The head of a request for each method. */
 export const HEADS = { call: 'entity/call', probe: 'entity/probe', watch: 'entity/watch', poll: 'entity/poll' };
 
+/** The limit on the open calls to all entities of a process, and on the keys whose owner a process waits for. */
+export const MAX_CALLS = 100_000;
+
 /** How long an owner holds a poll that has nothing to return. */
 export const POLL_MS = 5000;
 
@@ -65,8 +68,9 @@ export function sizeOf(key: string, message: Uint8Array | null): number {
   return 64 + 3 * key.length + (message?.length ?? 0);
 }
 
-/** Encodes a value with its dates, buffers and `undefined`. @throws NotEncodableError */
+/** Encodes a value with its dates and buffers. It may also be `undefined`, or a bigint such as a revision. @throws NotEncodableError */
 export function encode(value: unknown): Uint8Array {
+  if (typeof value === 'bigint') return messagePack.encode({ bigint: String(value) });
   return messagePack.encode(value === undefined ? {} : packTypes({ value }));
 }
 
@@ -79,9 +83,9 @@ export function pack(value: unknown): unknown {
 /** The reverse of {@link pack} and {@link encode}. */
 export function unpack(packed: unknown): unknown {
   if (!isBytes(packed)) return packed;
-  const message = decodeInput(messagePack, packed) as { readonly value?: unknown };
+  const message = decodeInput(messagePack, packed) as { readonly value?: unknown; readonly bigint?: string };
   unpackTypes(message);
-  return message.value;
+  return message.bigint === undefined ? message.value : BigInt(message.bigint);
 }
 
 /** The refusal after which a caller looks up the owner, and sends its request again. */

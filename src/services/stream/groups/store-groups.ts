@@ -253,7 +253,11 @@ class GroupMembership {
       membership.#runShard(shard, () => shards.recordFailure(shard.shard));
     // A failover may roll tokens back. That is harmless, because the positions that store them are rolled back too.
     const rules = { id, ttlMs, drainMs, run, onError: report, unsafe: true, ...options };
-    const shards = await joinShards(store, { name: layout.shards, count: layout.count, ...rules }, layout.spreads);
+    const shards = await joinShards(
+      store,
+      { name: layout.shards, count: layout.count, ...rules },
+      { spreads: layout.spreads },
+    );
     const closing = new AbortController();
     const { signal } = closing;
     // This rejects only when the membership or the store is closed.

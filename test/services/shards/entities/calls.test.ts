@@ -18,7 +18,17 @@ const range = (length: number): number[] => Array.from({ length }, (_, n) => n);
 describe.each(['a', 'web'] as const)('a call from %s', (from) => {
   it('gets copies of its arguments and result, with dates, bytes and undefined', async () => {
     const { world, [from]: rooms } = await setUp();
-    const args = [undefined, null, 1.5, 'é', new Date(5), Buffer.of(1), Uint8Array.of(2), { at: [new Date(6)] }];
+    const args = [
+      undefined,
+      2n ** 64n,
+      null,
+      1.5,
+      'é',
+      new Date(5),
+      Buffer.of(1),
+      Uint8Array.of(2),
+      { at: [new Date(6)] },
+    ];
     let received: unknown;
     world.scripts['echo'] = (_, ...values) => (received = values).at(-1);
     const result = await world.settled(rooms.get('lobby').run('echo', ...args));
@@ -50,8 +60,10 @@ describe.each(['a', 'web'] as const)('a call from %s', (from) => {
     const calls = range(20).map((n) => rooms.get(key).run('add', n));
     await world.run(20);
     const closing = a.close();
-    for (let n = 20; n < 60 && from === 'web'; n++)
-      (calls.push(rooms.get(key).run('add', n)), await world.clock.run(1));
+    for (let n = 20; n < 60 && from === 'web'; n++) {
+      calls.push(rooms.get(key).run('add', n));
+      await world.clock.run(1);
+    }
     const places = await world.settled(Promise.all(calls));
     expect(seen).toEqual(range(calls.length));
     expect(new Set(places)).toEqual(new Set(['a', 'b']));
@@ -80,7 +92,7 @@ it('calls the methods of a class, but not its constructor, its fields or those o
     }
   }
   const { world, web } = await setUp({ open: () => new Counter() as never });
-  const counter = web.get('c') as any;
+  const counter = web.get('c') as unknown as Record<'add' | 'value', () => Promise<number>>;
   expect(await world.settled(counter.add())).toBe(1);
   expect(await world.rejection(counter.value())).toMatchObject({ code: 'unknown-method', outcome: 'failed' });
   expect([await counter, JSON.stringify(counter), counter.constructor]).toEqual([counter, '{}', Object]);
@@ -281,4 +293,35 @@ it('shares a transport with an RPC server and with other entities', async () => 
 
 it('refuses an address that leads each caller to its own machine', async () => {
   await expect(new World().start('a', { address: '0.0.0.0:4000' })).rejects.toThrow(/address.*other machines/);
+});
+
+it('refuses a reference as an argument', async () => {
+  const { world, web } = await setUp();
+  const error = await world.rejection(web.get('lobby').publish({ peer: web.get('other') }));
+  expect(error).toMatchObject({ code: 'not-encodable', outcome: 'failed' });
+});
+
+it('lets more than 10,000 keys and a subscription wait for their first owner', async () => {
+  const world = new World();
+  const web = await world.gateway();
+  const calls = Promise.all(range(10_001).map((n) => web.get(`k${n}`).place()));
+  const first = web.subscribe('lobby').next();
+  await world.start('a');
+  expect(await world.settled(calls)).toHaveLength(10_001);
+  expect(await world.settled(first)).toMatchObject({ value: { type: 'resync' } });
+});
+
+it('sends no call to an owner that has announced its shutdown, even if the store still lists it', async () => {
+  const world = new World();
+  const a = await world.start('a');
+  const { store, cut, mend } = world.openCuttable();
+  const web = await world.start('web', { open: undefined as never }, store);
+  await world.settled(web.get('lobby').place());
+  cut();
+  await world.settled(a.close());
+  const call = web.get('lobby').place();
+  await a.transport.close();
+  mend();
+  await world.start('b');
+  expect(await world.settled(call)).toBe('b');
 });

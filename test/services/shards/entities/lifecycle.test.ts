@@ -21,7 +21,10 @@ it('keeps an entity open while it runs a call or publishes', async () => {
   const { world, a, web } = await setUp({ idleMs: 1500 });
   world.scripts['wait'] = () => world.sleep(5000);
   await world.settled(web.get('lobby').run('wait'));
-  for (let n = 0; n < 5; n++) (world.contexts[0]!.publish(n), await world.run(1000));
+  for (let n = 0; n < 5; n++) {
+    world.contexts[0]!.publish(n);
+    await world.run(1000);
+  }
   expect(a.status()).toMatchObject({ open: 1, opened: 1 });
 });
 
@@ -114,20 +117,52 @@ it('refuses new calls and subscriptions once it is closing', async () => {
   await world.settled(closing);
 });
 
-it('fails its waiting calls at once when the last process closes', async () => {
-  const world = new World();
-  const a = await world.start('a', { drainMs: 600_000 });
-  world.scripts['wait'] = () => world.sleep(100);
-  const [running, queued] = [
-    a.get('lobby').run('wait'),
-    a
-      .get('lobby')
-      .place()
-      .catch((error) => error),
-  ];
+it('finishes its own calls and their nested calls when the last process closes, and takes no others', async () => {
+  const { world, a, web } = await setUp({ timeoutMs: 1000 });
+  world.scripts['transfer'] = () => world.sleep(100).then(() => a.get(keyIn(1)).place());
+  const calls = [a.get(keyIn(0)).run('transfer'), a.get(keyIn(0)).run('transfer')];
+  const closing = a.close();
+  const late = web
+    .get(keyIn(2))
+    .place()
+    .catch((error) => error);
+  expect(await world.settled(Promise.all([...calls, closing]))).toEqual(['a', 'a', undefined]);
+  expect(await world.settled(late)).toMatchObject({ code: 'timeout', outcome: 'failed' });
+});
+
+it('finishes a running method and its nested call when all processes close together', async () => {
+  const { world, a, web } = await setUp();
+  const b = await world.start('b');
+  const [first, second] = a.status().shards.owned.map((shard) => keyIn(shard));
+  world.scripts['transfer'] = () => world.sleep(100).then(() => a.get(second!).place());
+  const transfer = web.get(first!).run('transfer');
   await world.run(10);
-  await world.settled(Promise.all([a.close(), running]));
-  expect(await queued).toMatchObject({ code: 'closed', outcome: 'failed' });
+  expect(await world.settled(Promise.all([transfer, a.close(), b.close()]))).toEqual(['a', undefined, undefined]);
+});
+
+it('fails a call from close at once when no process is left to take it', async () => {
+  const { world, a } = await setUp();
+  await world.settled(a.get(keyIn(0)).place());
+  world.scripts['close'] = () => world.sleep(100).then(() => a.get(keyIn(1)).place());
+  await world.settled(a.close());
+  expect(world.errors).toMatchObject([{ code: 'closed', outcome: 'failed' }]);
+});
+
+it('lets a method of 20 s finish when its key moves to a new process', async () => {
+  const { world, web } = await setUp();
+  world.scripts['think'] = ({ id }) => world.sleep(20_000).then(() => id);
+  const calls = Promise.all([0, 1, 2, 3].map((shard) => web.get(keyIn(shard)).run('think')));
+  await world.run(10);
+  await world.start('b');
+  await world.run(20_000, 100);
+  expect(await world.settled(calls)).toEqual(['a', 'a', 'a', 'a']);
+});
+
+it('reports once that a method keeps calls waiting beyond their timeout', async () => {
+  const { world, web } = await setUp({ timeoutMs: 100 });
+  world.scripts['hang'] = never;
+  for (let n = 0; n < 5; n++) await world.rejection(web.get('lobby').run('hang'));
+  expect(world.errors).toMatchObject([{ code: 'timeout', message: /rooms\/lobby/ }]);
 });
 
 it('closes with its store', async () => {

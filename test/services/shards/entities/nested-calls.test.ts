@@ -85,9 +85,12 @@ it.each([
 ])('hands over without a timeout while a method waits for entities %s', async (_, chainsOf) => {
   const { world, a, b, relay } = await setUp(1000);
   const chains = chainsOf([...a.status().shards.owned], [...b.status().shards.owned]);
+  // `close` first waits for this method. The others begin meanwhile, and still run when the handover begins.
+  void relay(50, keyIn(a.status().shards.owned[0]!, 3));
+  await world.run(10);
+  const closing = a.close();
   const calls = Promise.all(chains.map(([first, ...rest]) => relay(100, first!, ...rest)));
-  await world.run(50);
-  const [results] = await world.settled(Promise.all([calls, a.close()]));
+  const [results] = await world.settled(Promise.all([calls, closing]));
   expect([results, world.errors]).toEqual([chains.map(() => 'end'), []]);
 });
 
@@ -122,8 +125,19 @@ it('lets a method call another kind of entity while both close with their store'
   const tellers = await world.start('a', { name: 'tellers' }, store);
   const accounts = await world.start('a', { transport: tellers.transport }, store);
   await world.start('b');
-  world.scripts['transfer'] = () => world.sleep(2000).then(() => accounts.get(keyIn(0)).place());
+  world.scripts['transfer'] = () => world.sleep(10_000).then(() => accounts.get(keyIn(0)).place());
   const transfer = tellers.get('x').run('transfer');
   await world.run(10);
   expect(await world.settled(Promise.all([transfer, store.close()]))).toEqual(['b', undefined]);
+});
+
+it('delivers a detached call that a method makes while its process closes', async () => {
+  const { world, a, b, web } = await setUp();
+  let note: Promise<string> | undefined;
+  const [own, other] = [a, b].map((rooms) => keyIn(rooms.status().shards.owned[0]!));
+  world.scripts['notify'] = () => world.sleep(100).then(() => void (note = a.get(other!, { detached: true }).place()));
+  const call = web.get(own!).run('notify');
+  await world.run(10);
+  await world.settled(Promise.all([call, a.close()]));
+  expect(await note).toBe('b');
 });

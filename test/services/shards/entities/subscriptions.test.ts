@@ -49,7 +49,10 @@ it('sends a message to a process once, and gives each subscriber its own copy', 
 it('misses nothing during a long silence, or when the entity closes because it is idle', async () => {
   const { world, web } = await setUp({ idleMs: 1000 });
   const seen = record(web.subscribe('lobby'));
-  for (const n of [1, 2]) (await world.run(40_000, 100), await world.settled(web.get('lobby').publish(n)));
+  for (const n of [1, 2]) {
+    await world.run(40_000, 100);
+    await world.settled(web.get('lobby').publish(n));
+  }
   await world.run(10);
   expect(seen).toEqual(['resync', 1, 2]);
 });
@@ -96,7 +99,7 @@ it('drops the unread messages of a slow subscriber, and of no other', async () =
   const late = record(slow);
   await world.run(10);
   expect(fast).toHaveLength(21);
-  expect(late.map((event: any) => (event === 'resync' ? event : event[0]))).toEqual(['resync', 16, 17, 18, 19]);
+  expect(late.map((event) => (Array.isArray(event) ? event[0] : event))).toEqual(['resync', 16, 17, 18, 19]);
 });
 
 it('yields a resync if its process falls 8 MiB behind the owner', async () => {

@@ -38,7 +38,7 @@ export class World extends Owners {
   readonly errors: unknown[] = [];
   /** Each open and close, such as `a opens lobby`. */
   readonly log: string[] = [];
-  readonly scripts: Record<string, (place: Place, ...args: any[]) => unknown> = {};
+  readonly scripts: Record<string, (place: Place, ...args: never[]) => unknown> = {};
   readonly contexts: EntityContext<unknown>[] = [];
 
   async start(id: string, options: Options = {}, store: CoordinationStore = this.open()) {
@@ -55,7 +55,7 @@ export class World extends Owners {
         this.contexts.push(context);
         return {
           key,
-          run: (name, ...args) => this.scripts[name]!({ id, key, context }, ...args),
+          run: (name, ...args) => this.scripts[name]!({ id, key, context }, ...(args as never[])),
           place: () => id,
           publish: (...messages) => messages.forEach(context.publish),
         };
