@@ -60,6 +60,15 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
     expect(probeRun(own, { ...own, term: 'old' }, true)).toBe('alive');
   });
 
+  it('a process that frees the shards of its ended run spares those of other servers', async () => {
+    await using store = memoryStore();
+    await store.put('shards/rooms/owners/0', JSON.stringify(ended));
+    const token = await store.put('shards/rooms/owners/1', JSON.stringify({ ...own, id: 'b', term: 'other' }));
+    await using shards = await openShards(store, { name: 'rooms', count: 2, id: 'a' });
+    for await (const { owned } of shards.watch()) if (owned.includes(0)) break;
+    expect((await store.get('shards/rooms/owners/1'))?.revision).toBe(token);
+  });
+
   it.each([{ id: 'a' }, { address: 'chat:4000' }])(
     'a process with %j takes the shards of its ended run, with higher tokens',
     async (same) => {
@@ -77,6 +86,7 @@ describe.runIf(process.platform === 'linux')('on Linux', () => {
     ['a run on another machine', { run: { ...ended.run, boot: 'other' } }],
     ['a run without a marker', { run: undefined }],
     ['another server', { id: 'b' }],
+    ['another server that has no address either', { id: 'b', address: null }],
   ])('a process does not free the shard of %s', async (_, change) => {
     await using store = memoryStore();
     const token = await store.put('shards/rooms/owners/0', JSON.stringify({ ...ended, ...change }));

@@ -325,3 +325,47 @@ it('sends no call to an owner that has announced its shutdown, even if the store
   await world.start('b');
   expect(await world.settled(call)).toBe('b');
 });
+
+it.each([
+  ['gets no owner', false, 'failed'],
+  ['gets an owner and hangs', true, 'unknown'],
+])('counts the timeout from the start of a call that waits, and then %s', async (_, hasOwner, outcome) => {
+  const world = new World();
+  const web = await world.gateway('web', { timeoutMs: 2000 });
+  world.scripts['hang'] = never;
+  let error: unknown;
+  const call = web.get('lobby').run('hang');
+  call.catch((reason: unknown) => (error = reason));
+  await world.run(1000);
+  await (hasOwner ? world.start('a') : world.run(200));
+  await world.run(900);
+  expect(error).toMatchObject({ code: 'timeout', outcome });
+});
+
+it('does not take the calls of a restarted process for duplicates', async () => {
+  const { world, web } = await setUp();
+  await world.settled(web.get('lobby').place());
+  await world.settled(web.close());
+  const restarted = await world.gateway('web', { transport: web.transport });
+  expect(await world.settled(restarted.get('lobby').place())).toBe('a');
+});
+
+it('opens an entity again after the store has refused one of its writes', async () => {
+  const { world, web } = await setUp();
+  const store = world.open();
+  await store.put('row', 'newer');
+  world.scripts['save'] = () => store.put('row', 'stale', { ifRevision: 0n });
+  await world.rejection(web.get('lobby').run('save'));
+  await world.settled(web.get('lobby').place());
+  expect(world.log).toEqual(['a opens lobby', 'a closes lobby: failed', 'a opens lobby']);
+});
+
+it('does not begin a method if the lease ran out during open', async () => {
+  const world = new World();
+  const { store, pause } = world.openPausable();
+  const a = await world.start('a', {}, store);
+  const web = await world.gateway();
+  world.scripts['open'] = () => (pause(), world.sleep(3200));
+  await world.rejection(web.get('lobby').place());
+  expect(a.status()).toMatchObject({ opened: 1, calls: 0 });
+});

@@ -183,3 +183,40 @@ it('can be opened again on the same transport, but not twice', async () => {
   await world.start('a', { transport });
   expect(await world.settled(web.get('lobby').place())).toBe('a');
 });
+
+it('aborts the signal of an entity whose open throws', async () => {
+  const { world, web } = await setUp();
+  let signal: AbortSignal | undefined;
+  world.scripts['open'] = ({ context }) => ((signal = context.signal), Promise.reject(new Error('no database')));
+  await world.rejection(web.get('lobby').place());
+  expect(signal?.aborted).toBe(true);
+});
+
+it('does not count an entity as idle when its running method publishes', async () => {
+  const { world, web } = await setUp({ maxOpen: 1 });
+  world.scripts['think'] = ({ context }) => (context.publish('so'), world.sleep(100));
+  const busy = web.get('x').run('think');
+  await world.run(10);
+  expect(await world.rejection(web.get('y').place())).toMatchObject({ code: 'overloaded' });
+  await world.settled(busy);
+});
+
+it('keeps to maxOpen if an entity is called while it closes to make room', async () => {
+  const { world, a, web } = await setUp({ maxOpen: 1 });
+  world.scripts['close'] = () => world.sleep(50);
+  await world.settled(web.get('x').place());
+  await world.settled(Promise.allSettled([web.get('y').place(), web.get('x').place()]));
+  expect(a.status().open).toBe(1);
+});
+
+it('still closes idle entities after it has lost all its shards and got them back', async () => {
+  const world = new World();
+  const { store, cut, mend } = world.openCuttable();
+  const a = await world.start('a', { idleMs: 0 }, store);
+  cut();
+  await world.until(() => a.status().shards.owned.length === 0);
+  mend();
+  await world.settled(a.get('lobby').place());
+  await world.run(1100);
+  expect(world.log).toEqual(['a opens lobby', 'a closes lobby: idle']);
+});

@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import type { EntityEvent } from '../../../../src/entries/shards.ts';
+import { SimulatedProcess } from '../../coordination/simulated-process.ts';
 import { keyIn, setUp, World } from './world.ts';
 
 /** Reads events in the background. A `resync` is recorded as that string. */
@@ -184,6 +185,42 @@ it('ignores the messages of an entity that has closed', async () => {
   await world.settled(web.get('lobby').place());
   await world.run(1100);
   world.contexts[0]!.publish('stale');
+  await world.run(10);
+  expect(seen).toEqual(['resync']);
+});
+
+it('ignores the messages of an owner whose lease has run out, before any timer says so', async () => {
+  const world = new World();
+  const clock = new SimulatedProcess(world.clock);
+  await world.start('a', {}, world.open({ clock }));
+  const web = await world.gateway();
+  const seen = record(web.subscribe('lobby'));
+  await world.settled(web.get('lobby').place());
+  await world.run(10);
+  clock.jump(3200);
+  world.contexts[0]!.publish('stale');
+  await world.run(10);
+  expect(seen).not.toContain('stale');
+});
+
+it('lets a subscriber change the bytes of a message without affecting another', async () => {
+  const { world, web } = await setUp();
+  const [first, second] = [record(web.subscribe('lobby')), record(web.subscribe('lobby'))];
+  await world.run(10);
+  await world.settled(web.get('lobby').publish(Uint8Array.of(1, 2)));
+  await world.run(10);
+  (first[1] as Uint8Array).fill(0);
+  expect(second).toEqual(['resync', Uint8Array.of(1, 2)]);
+});
+
+it('begins with a resync while a message for an earlier subscriber is under way', async () => {
+  const { world, web } = await setUp();
+  record(web.subscribe(keyIn(0, 1)));
+  const earlier = web.subscribe(keyIn(0));
+  await world.settled(web.get(keyIn(0)).place());
+  world.contexts[0]!.publish('early');
+  void earlier.return!();
+  const seen = record(web.subscribe(keyIn(0)));
   await world.run(10);
   expect(seen).toEqual(['resync']);
 });
