@@ -4,6 +4,7 @@ import { createAsyncStorage } from '../../../core/system.ts';
 import { RequestError } from '../../../host/requests/request.ts';
 
 /** One storage for all kinds of entities, since a cycle can pass through several. */
+// eslint-disable-next-line no-restricted-syntax -- a turn reaches the user's calls only through the async context
 const storage = /* @__PURE__ */ shared('entityTurns', /* @__PURE__ */ createAsyncStorage<Turn>());
 
 /** The entity that takes a turn. */
