@@ -28,6 +28,10 @@ export class Channels<Channel extends LocalChannel> {
     this.#create = create;
   }
 
+  get hasListeners(): boolean {
+    return this.#activeChannels.size > 0;
+  }
+
   /**
    * The channel of that name, made on first use.
    *

@@ -107,26 +107,24 @@ export class MemoryNetwork {
       throw new QuorateError('address-in-use', `node ${id} has an open transport on this network; ${remedy}`);
     }
     const node = new MemoryNode(id, this.#core, maxMessageBytes ?? Number.POSITIVE_INFINITY);
-    this.#nodes.set(id, node);
-    for (const other of this.#nodes.keys()) if (other !== id) this.#notifyBoth(id, other);
+    node.changeLinks(node.otherIds(), () => this.#nodes.set(id, node));
     return node;
   }
 
   /** Disconnects two nodes. Messages in flight between them are lost. The nodes need not be open. */
   disconnect(a: NodeId, b: NodeId): void {
-    this.#disconnectedPairs.add(pair(a, b));
-    this.#notifyBoth(a, b);
+    this.#changeLink(a, b, () => this.#disconnectedPairs.add(pair(a, b)));
   }
 
   /** Undoes {@link MemoryNetwork.disconnect}. */
   connect(a: NodeId, b: NodeId): void {
-    this.#disconnectedPairs.delete(pair(a, b));
-    this.#notifyBoth(a, b);
+    this.#changeLink(a, b, () => this.#disconnectedPairs.delete(pair(a, b)));
   }
 
-  #notifyBoth(a: NodeId, b: NodeId): void {
-    this.#nodes.get(a)?.linkChanged(b);
-    this.#nodes.get(b)?.linkChanged(a);
+  #changeLink(a: NodeId, b: NodeId, change: () => unknown): void {
+    const node = this.#nodes.get(a);
+    if (node === undefined) change();
+    else node.changeLinks([b], change);
   }
 }
 

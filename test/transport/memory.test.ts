@@ -191,3 +191,17 @@ describe('MemoryNetwork', () => {
     expect(() => network.transport('')).toThrow('id is ""');
   });
 });
+
+it('holds 2,000 nodes, and lists the peers that a node has never talked to', () => {
+  const network = new MemoryNetwork();
+  const [first] = Array.from({ length: 2000 }, (_, n) => network.transport(`n${n}`));
+  expect(first!.status().peers).toHaveLength(1999);
+  expect(first!.status().peers[0]).toEqual({
+    id: 'n1',
+    connected: true,
+    sent: 0,
+    received: 0,
+    dropped: 0,
+    queuedBytes: 0,
+  });
+});

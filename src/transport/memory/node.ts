@@ -31,8 +31,6 @@ export interface MemoryNetworkCore {
 /** A node's state for one peer. */
 interface MemoryPeer {
   readonly outbox: DeliveryQueue;
-  /** The peer instance last reported to listeners as connected; `null` if it was reported as disconnected. */
-  reportedNode: MemoryNode | null;
   sent: number;
   received: number;
   dropped: number;
@@ -49,8 +47,10 @@ export class MemoryNode implements Transport, ChannelHost {
   readonly maxMessageBytes: number;
   readonly #network: MemoryNetworkCore;
   readonly channels: Channels<MemoryChannel>;
-  /** All other nodes on the network. */
+  /** The nodes with which this one has exchanged messages. In a large network, most pairs never do. */
   readonly #peers = new Map<NodeId, MemoryPeer>();
+  /** The links whose change listeners have yet to learn of, each with the node that they know as connected. */
+  readonly #changedLinks = new Map<NodeId, MemoryNode | null>();
   readonly #refused = new Counters();
 
   constructor(id: NodeId, network: MemoryNetworkCore, maxMessageBytes: number) {
@@ -75,18 +75,13 @@ export class MemoryNode implements Transport, ChannelHost {
 
   status(): TransportStatus {
     const address = this.isOpen ? this.id : null;
-    const peers = Array.from(this.#peers, ([id, peer]) => this.#peerStatus(id, peer));
+    const peers = this.otherIds().map((id) => this.#peerStatus(id));
     return { address, peers, refused: this.#refused.toRecord() };
   }
 
   async close(): Promise<void> {
     if (!this.isOpen) return;
-    this.#network.nodes.delete(this.id);
-    for (const [id, peer] of this.#peers) {
-      peer.outbox.clear();
-      this.linkChanged(id);
-      this.#network.nodes.get(id)?.linkChanged(this.id);
-    }
+    this.changeLinks(this.otherIds(), () => this.#network.nodes.delete(this.id));
     await Promise.resolve(); // Let this node's listeners receive the disconnect events before `close` resolves.
   }
 
@@ -95,8 +90,8 @@ export class MemoryNode implements Transport, ChannelHost {
   }
 
   trySend(channel: LocalChannel, to: NodeId, message: unknown): DropReason | null {
-    const peer = this.#peers.get(to);
-    if (peer === undefined) return this.isOpen ? 'unreachable' : 'closed';
+    if (to === this.id || !this.#network.nodes.has(to)) return this.isOpen ? 'unreachable' : 'closed';
+    const peer = this.#peerOf(to);
     const { codec } = channel as MemoryChannel;
     const content = codec === null ? message : codec.encode(message);
     const dropped = this.#enqueue(peer.outbox, to, { channel: channel.name, content });
@@ -112,7 +107,7 @@ export class MemoryNode implements Transport, ChannelHost {
   }
 
   sendQueueTo(to: NodeId): SendQueue | null {
-    return this.#isLinked(to) ? (this.#peers.get(to)?.outbox.sendQueue ?? null) : null;
+    return to !== this.id && this.#isLinked(to) ? this.#peerOf(to).outbox.sendQueue : null;
   }
 
   #enqueue(outbox: DeliveryQueue, to: NodeId, packet: MemoryPacket): DropReason | null {
@@ -122,33 +117,64 @@ export class MemoryNode implements Transport, ChannelHost {
     return outbox.add(packet) ? null : 'queue-full';
   }
 
-  *connectedPeers(): Iterable<NodeId> {
-    for (const [id, peer] of this.#peers) if (peer.reportedNode !== null) yield id;
+  connectedPeers(): Iterable<NodeId> {
+    const changed = this.#changedLinks;
+    const ids = new Set([...this.otherIds(), ...changed.keys()]);
+    return ids.values().filter((id) => (changed.has(id) ? changed.get(id) : this.#linkedNode(id)) !== null);
   }
 
-  /**
-   * Handles a possible link change. Drops messages in flight on a broken link, and notifies listeners in a microtask.
-   */
-  linkChanged(id: NodeId): void {
-    const peer = this.#peers.get(id) ?? this.#addPeer(id);
-    if (!this.#isLinked(id)) peer.outbox.clear();
+  /** The other nodes of the network. */
+  otherIds(): NodeId[] {
+    return [...this.#network.nodes.keys()].filter((id) => id !== this.id);
+  }
+
+  /** Makes a change that affects this node's links to `ids`, and tells both ends of each link. */
+  changeLinks(ids: readonly NodeId[], change: () => unknown): void {
+    const others = ids.flatMap((id) => this.#network.nodes.get(id) ?? []);
+    for (const other of others) {
+      this.#notifySoon(other.id);
+      other.#notifySoon(this.id);
+    }
+    change();
+    for (const other of others) {
+      this.#dropIfUnlinked(other.id);
+      other.#dropIfUnlinked(this.id);
+    }
+  }
+
+  /** Called before a link changes. Listeners learn of the result in a microtask. */
+  #notifySoon(id: NodeId): void {
+    if (!this.channels.hasListeners || this.#changedLinks.has(id)) return;
+    const before = this.#changedLinks.getOrInsert(id, this.#linkedNode(id));
     inMicrotask(() => {
-      const currentNode = this.#isLinked(id) ? this.#network.nodes.get(id)! : null;
-      if (this.#peers.get(id) !== peer) return;
-      if (!this.#network.nodes.has(id)) this.#peers.delete(id);
-      if (peer.reportedNode === currentNode) return;
-      if (peer.reportedNode !== null) this.channels.notify(id, false); // a restarted peer is first reported as down
-      peer.reportedNode = currentNode;
-      if (currentNode !== null) this.channels.notify(id, true);
+      this.#changedLinks.delete(id);
+      const now = this.#linkedNode(id);
+      if (now === before) return;
+      if (before !== null) this.channels.notify(id, false); // a restarted peer is first reported as down
+      if (now !== null) this.channels.notify(id, true);
     });
+  }
+
+  /** Drops the messages in flight on a broken link, and forgets a peer that has left. */
+  #dropIfUnlinked(id: NodeId): void {
+    const peer = this.#peers.get(id);
+    if (peer === undefined || this.#isLinked(id)) return;
+    peer.outbox.clear();
+    if (!this.#network.nodes.has(id)) this.#peers.delete(id);
+  }
+
+  #linkedNode(id: NodeId): MemoryNode | null {
+    return this.#isLinked(id) ? this.#network.nodes.get(id)! : null;
+  }
+
+  #peerOf(id: NodeId): MemoryPeer {
+    return this.#peers.get(id) ?? this.#addPeer(id);
   }
 
   #addPeer(id: NodeId): MemoryPeer {
     const deliver = (packet: MemoryPacket): void => this.#network.nodes.get(id)?.receive(this.id, packet);
     const outbox = new DeliveryQueue(this.#network, deliver);
-    const peer: MemoryPeer = { outbox, reportedNode: null, sent: 0, received: 0, dropped: 0 };
-    this.#peers.set(id, peer);
-    return peer;
+    return this.#peers.getOrInsert(id, { outbox, sent: 0, received: 0, dropped: 0 });
   }
 
   /** Receives a message from another node of the network. */
@@ -163,7 +189,7 @@ export class MemoryNode implements Transport, ChannelHost {
       this.#refused.add('malformed');
       return;
     }
-    this.#peers.get(from)!.received++;
+    this.#peerOf(from).received++;
     channel.deliver(from, message);
   }
 
@@ -177,8 +203,8 @@ export class MemoryNode implements Transport, ChannelHost {
     return this.isOpen && this.#network.areConnected(this.id, id);
   }
 
-  #peerStatus(id: NodeId, peer: MemoryPeer): PeerStatus {
-    const { sent, received, dropped, outbox } = peer;
-    return { id, connected: this.#isLinked(id), sent, received, dropped, queuedBytes: outbox.queuedBytes };
+  #peerStatus(id: NodeId): PeerStatus {
+    const { sent = 0, received = 0, dropped = 0, outbox } = this.#peers.get(id) ?? {};
+    return { id, connected: this.#isLinked(id), sent, received, dropped, queuedBytes: outbox?.queuedBytes ?? 0 };
   }
 }
