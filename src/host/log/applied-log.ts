@@ -262,6 +262,7 @@ export class AppliedLog<Command, Entry extends AnyEntry, Result> {
     this.onResults?.(entries, results);
     this.#index = entries.at(-1)!.index;
     this.#hasCommands ||= commands.length > 0;
+    this.proposals.appliedUpTo(this.#index, now);
     this.reads.applied(this.#index);
     this.#options.submit({ type: 'applied', index: this.#index });
     const bytes = commands.reduce((sum, { data }) => sum + data.length, 0);

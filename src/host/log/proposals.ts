@@ -5,6 +5,7 @@ import { Histogram } from '../../core/histogram.ts';
 import { inMicrotask } from '../../core/microtask.ts';
 import type { CallOptions } from '../requests/call-options.ts';
 import { openCall, OpenCalls, type OpenCall } from '../requests/open-calls.ts';
+import { BacklogLimit } from './backlog-limit.ts';
 import { isUndelivered, proposalLostError, replacedError } from './log-errors.ts';
 import { LATENCY_BUCKETS_SECONDS } from './round-trips.ts';
 
@@ -58,7 +59,8 @@ export interface ProposalsOptions {
 export class Proposals<Result> {
   readonly #options: ProposalsOptions;
   readonly #waiting: OpenCalls<number, Proposal<Result>>;
-  readonly #batches = new Map<number, readonly Proposal<Result>[]>();
+  readonly #batches = new Map<number, Batch<Result>>();
+  readonly #backlog: BacklogLimit;
   /** The proposals that another leader may take, by the error that rejected them. */
   readonly #undelivered = new WeakMap<object, Proposal<Result>>();
   #openBatch: Batch<Result> | null = null;
@@ -72,6 +74,7 @@ export class Proposals<Result> {
   constructor(options: ProposalsOptions) {
     this.#options = options;
     this.#waiting = new OpenCalls(options.clock, 'the proposal', options.timeoutMs);
+    this.#backlog = new BacklogLimit(options.timeoutMs);
   }
 
   /** How many proposals wait for an answer. */
@@ -81,8 +84,7 @@ export class Proposals<Result> {
 
   /** How many proposals are unanswered, including those that the machine has not accepted yet. */
   get open(): number {
-    const unaccepted = [...this.#batches.values(), this.#openBatch?.proposals ?? []];
-    return unaccepted.reduce((sum, { length }) => sum + length, this.size);
+    return this.size + this.#unaccepted().length;
   }
 
   /** How many proposals were rejected. */
@@ -119,10 +121,11 @@ export class Proposals<Result> {
     this.#startedCount++;
     const batch = this.#openBatch ?? this.#startBatch();
     const bytes = batch.bytes + this.#options.bytesOf(payload);
-    if (bytes > this.#options.maxBytes && batch.payloads.length > 0) {
-      this.#options.onRefused?.();
-      throw this.overloaded();
-    }
+    const { maxBytes, timeoutMs } = this.#options;
+    const isAlone = batch.payloads.length === 0;
+    if (!isAlone && bytes > maxBytes) this.#refuse(maxBytes);
+    if (!(isAlone && this.#backlog.backlogBytes === 0) && !this.#backlog.admits(bytes, proposal.deadline - timeoutMs))
+      this.#refuse(this.#backlog.limitBytes);
     batch.bytes = bytes;
     proposal.term = 0;
     proposal.payload = copyBytes(payload); // copied, because the log keeps it for lagging followers
@@ -131,14 +134,24 @@ export class Proposals<Result> {
     batch.proposals.push(proposal);
   }
 
+  #refuse(limitBytes: number): never {
+    this.#options.onRefused?.();
+    throw this.overloaded(limitBytes);
+  }
+
+  #unaccepted(): Proposal<Result>[] {
+    return [this.#openBatch, ...this.#batches.values()].flatMap((batch) => batch?.proposals ?? []);
+  }
+
   #startBatch(): Batch<Result> {
     const batch: Batch<Result> = { payloads: [], proposals: [], lastRefused: this.#lastRefused, bytes: 0 };
     this.#openBatch = batch;
     inMicrotask(() => {
       if (this.#openBatch !== batch) return;
       this.#openBatch = null;
+      if (batch.payloads.length === 0) return;
       const id = this.#options.nextId();
-      this.#batches.set(id, batch.proposals);
+      this.#batches.set(id, batch);
       this.#options.submit(id, batch.payloads, batch.lastRefused);
     });
     return batch;
@@ -147,8 +160,11 @@ export class Proposals<Result> {
   /** Reports that the machine has appended a batch to its log. */
   accepted(id: number, index: number, term: number): void {
     const batch = this.#batches.get(id);
+    if (batch === undefined) return;
     this.#batches.delete(id);
-    batch?.forEach((proposal, i) => {
+    const { proposals, bytes } = batch;
+    this.#backlog.appended(index + proposals.length - 1, term, bytes, proposals[0]!.deadline - this.#options.timeoutMs);
+    proposals.forEach((proposal, i) => {
       // An earlier proposal may still wait at this index, although its entry was overwritten here. Reject it with an
       // unknown outcome, because another server may have a copy and still commit it.
       this.#waiting.take(index + i)?.reject(proposalLostError());
@@ -165,7 +181,7 @@ export class Proposals<Result> {
     this.#batches.delete(id);
     this.#lastRefused = Math.max(this.#lastRefused, id);
     this.#options.onRefused?.();
-    for (const proposal of batch) this.#fail(proposal, reason());
+    for (const proposal of batch.proposals) this.#fail(proposal, reason());
   }
 
   #fail(proposal: Proposal<Result>, error: QuorateError): void {
@@ -186,9 +202,9 @@ export class Proposals<Result> {
   }
 
   /** Returns the error for a proposal that is refused because the queue is full. */
-  overloaded(): OverloadedError {
+  overloaded(limitBytes = this.#options.maxBytes): OverloadedError {
     this.#options.overloaded?.();
-    return new OverloadedError('bytes of uncommitted proposals', this.#options.maxBytes);
+    return new OverloadedError('bytes of uncommitted proposals', limitBytes);
   }
 
   /**
@@ -207,6 +223,11 @@ export class Proposals<Result> {
     proposal.resolve(result as Result);
   }
 
+  /** Reports that all entries up to `index` are applied. @internal */
+  appliedUpTo(index: number, now: number): void {
+    this.#backlog.applied(index, now);
+  }
+
   /** Reports that a snapshot replaced the log up to `index`. The outcome of proposals up to that index is unknown. */
   overtaken(index: number): void {
     this.#waiting.rejectAll(proposalLostError(), (waiting) => waiting <= index);
@@ -214,9 +235,8 @@ export class Proposals<Result> {
 
   /** Rejects all pending proposals. `reason` must have the outcome `unknown`. */
   close(reason: unknown): void {
-    const unsubmitted = this.#openBatch?.proposals ?? [];
+    for (const proposal of this.#unaccepted()) proposal.reject(reason);
     this.#openBatch = null;
-    for (const batch of [unsubmitted, ...this.#batches.values()]) for (const proposal of batch) proposal.reject(reason);
     this.#batches.clear();
     this.#waiting.rejectAll(reason);
     this.#waiting.close();
