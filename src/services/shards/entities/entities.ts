@@ -75,9 +75,9 @@ const REFERENCE: ProxyHandler<CallTarget & { readonly caller: Caller }> = {
  * Gives each key one live object, in one process at a time, which any process can call. Resolves without waiting for
  * this process to get shards. Keeps the process alive until it is closed.
  *
- * Arguments, results and messages are copied. They may be plain data with dates and bytes, or a bigint. A method refuses a call by
- * throwing a `RequestError`, whose code and message the caller gets. Any other error goes to `onError`, and closes the
- * entity, since its memory may now differ from what is stored.
+ * Arguments, results and messages are copied. They may be plain data with dates and bytes, or a bigint. A method
+ * refuses a call by throwing a `RequestError`, whose code and message the caller gets. Any other error goes to `onError`,
+ * and closes the entity, since its memory may now differ from what is stored.
  *
  * An entity may call others. A call that closes a cycle fails with `call-cycle`, unless it is `detached`. That
  * needs `AsyncLocalStorage`: in a browser, such calls time out.
