@@ -185,11 +185,11 @@ function wakeupCtes(session: JobSession, queue: string): Sql {
           (${session.first(1, selectByKey(sql`standing <= ${LATER}`))})) AS address
       FROM (SELECT line, least(max(moment), ${now}) AS left_at FROM heard GROUP BY line) lines),
     freed AS MATERIALIZED (
-      SELECT address, seq, line, bytes, stage,
+      SELECT address, seq, path, line, bytes, stage,
         CASE stage WHEN ${READY} THEN -priority ELSE started END AS tier,
         CASE stage WHEN ${HELD} THEN moment WHEN ${DELAYED} THEN run_at ELSE greatest(run_at, moment, left_at) END AS moment
       FROM fronts, LATERAL (
-        SELECT seq, line, priority, moment, run_at, ${bytesOf('postgres')},
+        SELECT seq, path, line, priority, moment, run_at, ${bytesOf('postgres')},
           CASE WHEN started > 0 THEN ${HELD} WHEN run_at IS NULL THEN ${PARENT} WHEN run_at > ${now} THEN ${DELAYED} ELSE ${READY} END AS stage
         FROM ${jobs} WHERE ctid = address AND (stage <= ${HELD}) IS TRUE FOR UPDATE) head)`;
 }
@@ -203,9 +203,9 @@ function startCtes(session: JobSession, request: ClaimRequest): Sql {
   const { queue, claim, withKeys } = request;
   const { now } = session;
   const jobs = session.table('jobs');
-  const columns = sql`ctid AS address, seq, line, tier, moment, ${bytesOf('postgres')}, true AS was_ready`;
+  const columns = sql`ctid AS address, seq, path, line, tier, moment, ${bytesOf('postgres')}, true AS was_ready`;
   const ready = readyJobs(session, request, columns, 'skip');
-  const readyOrFreed = sql`(${ready}) UNION ALL SELECT address, seq, line, tier, moment, bytes, false FROM freed WHERE stage = ${READY}
+  const readyOrFreed = sql`(${ready}) UNION ALL SELECT address, seq, path, line, tier, moment, bytes, false FROM freed WHERE stage = ${READY}
     ORDER BY tier, moment, seq LIMIT ${opaqueParam(claim.maxJobs)}`;
   // A worker with a higher `keyConcurrency` may have started another job of the key.
   const isKeyBusy = sql`EXISTS (SELECT FROM ${jobs} WHERE line = job.line AND standing = ${STARTED} AND seq <> job.seq OFFSET 0)`;
@@ -217,7 +217,7 @@ function startCtes(session: JobSession, request: ClaimRequest): Sql {
     placed AS (
       UPDATE ${jobs} job SET standing = ${NEXT}, (stage, tier, moment) = (SELECT stage, tier, moment FROM freed WHERE seq = job.seq)
       WHERE ctid = ANY (ARRAY(SELECT address FROM freed EXCEPT SELECT address FROM chosen)) RETURNING stage),`;
-  const token = nextToken(session, withKeys ? raw('(SELECT max(seq) FROM drawn)') : undefined);
+  const token = nextToken(session, withKeys ? raw('(SELECT max(seq) FROM drawn)') : undefined, raw('chosen'));
   return sql`picked AS MATERIALIZED (
       SELECT *, sum(bytes) OVER (ORDER BY tier, moment, seq) - bytes AS bytes_before, CASE WHEN ${need} END AS need
       FROM (${withKeys ? readyOrFreed : ready}) job),

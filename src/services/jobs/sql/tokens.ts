@@ -122,14 +122,30 @@ export async function readServerId(session: JobSession): Promise<string> {
 }
 
 /**
+ * An expression for the expiry of a job's tombstone on PostgreSQL, which reads the tombstones of all `jobs` at once.
+ * The planner scans a small table instead of using its index, and would repeat that scan for a subquery per job.
+ *
+ * @param jobs - a table with the column `path`
+ */
+function tombstoneAmong(session: JobSession, jobs: Sql): Sql {
+  const key = tombstoneOf(session);
+  return sql`((SELECT jsonb_object_agg(line, full_at) FROM ${session.table('rates')}
+    WHERE full_at > (SELECT ${session.now}) AND line = ANY (ARRAY(SELECT ${key} FROM ${jobs}))) -> (${key}))::float8`;
+}
+
+/**
  * The new value of the column `token` for a job that starts.
  *
  * @param serial - the serial number, needed if the job may have a key
+ * @param jobs - on PostgreSQL, a table with the `path` of every job that the statement starts
  */
-export function nextToken(session: JobSession, serial?: Sql | number): Sql {
+export function nextToken(session: JobSession, serial?: Sql | number, jobs?: Sql): Sql {
   const isSqlite = session.dialect === 'sqlite';
   const [greatest, least] = isSqlite ? [raw('max'), raw('min')] : [raw('greatest'), raw('least')];
-  const overtakenAt = sql`SELECT full_at FROM ${session.table('rates')} tombstone WHERE tombstone.line = ${tombstoneOf(session)}`;
+  const overtakenAt =
+    jobs === undefined
+      ? sql`SELECT full_at FROM ${session.table('rates')} tombstone WHERE tombstone.line = ${tombstoneOf(session)}`
+      : tombstoneAmong(session, jobs);
   const seconds = sql`(${greatest}(${session.now}, coalesce((${overtakenAt}), 0)) - ${raw(String(EPOCH_MS))}) / 1000`;
   const byClock = isSqlite ? sql`CAST(${seconds} AS integer)` : sql`floor(${seconds})`;
   if (serial === undefined) return sql`${greatest}(token + 1, ${byClock})`;

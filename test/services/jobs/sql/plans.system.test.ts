@@ -6,6 +6,8 @@ import { markPrepared } from '../../../../src/engines/sql/prepared.ts';
 import { systemClock } from '../../../../src/entries/core.ts';
 import { connectPostgresJobs, sqlJobs } from '../../../../src/entries/jobs/sql.ts';
 import { postgresDatabase } from '../../../../src/entries/sql.ts';
+import { claimInPostgres } from '../../../../src/services/jobs/sql/postgres-claim.ts';
+import { JobSession } from '../../../../src/services/jobs/sql/session.ts';
 import type { SqlEngine } from '../../../../src/services/jobs/sql/sql-engine.ts';
 import { JobFixture } from '../../../../src/tools/testing/conformance/job-fixture.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
@@ -95,6 +97,29 @@ describe.runIf(isInstalled('postgres'))("the job engine's prepared statements", 
       await runJobs(8);
       expect((await costOf(1))['blocks']).toBeLessThan(500); // the table has 750 blocks
     }
+  });
+
+  it.each([0, 1])('reads `rates` at most once per claim after ANALYZE (tombstones: %i)', async (tombstones) => {
+    const { jobs, database, prefix, ask } = await open('url');
+    const receipts = 50;
+    await jobs.queue('q').addMany(range(64).map((input) => ({ input })));
+    await ask(`INSERT INTO ${prefix}_rates SELECT 'claim:q/' || n, 'q', 0 FROM generate_series(1, ${receipts}) n
+      UNION ALL SELECT 'token:q/' || n, 'q', 2e12 FROM generate_series(1, ${tombstones}) n`);
+    await ask(`ANALYZE ${prefix}_jobs, ${prefix}_rates`);
+    const rowsRead = await database.transaction(async (query) => {
+      const countRows = async () => {
+        const [row] = await query(`SELECT (seq_tup_read + idx_tup_fetch)::int AS count
+          FROM pg_stat_xact_user_tables WHERE relname = '${prefix}_rates'`);
+        return Number(row!['count']);
+      };
+      const before = await countRows();
+      const claim = claimOf('c', { maxJobs: 64 });
+      const request = { queue: 'q', claim, settlements: [], withKeys: false, floor: undefined };
+      const { served } = await claimInPostgres(new JobSession('postgres', prefix, query), request);
+      expect(served).toHaveProperty('claimed.jobs.length', 64);
+      return (await countRows()) - before;
+    });
+    expect(rowsRead).toBeLessThanOrEqual(receipts + tombstones + 1); // with the claim's own receipt
   });
 
   it.each(DRIVERS)('works when PgBouncer loses prepared statements, even inside transactions (%s)', async (driver) => {
