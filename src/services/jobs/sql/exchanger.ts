@@ -71,7 +71,7 @@ export class Exchanger {
     const { settled, served } = canCombine
       ? await this.#claimInOneStatement(call, claim, settlements)
       : { settled: await this.#settleInOneStatement(call, settlements), served: 'settling' };
-    const answers = await this.#settleRest(call, settlements, new Set(settled));
+    const answers = await this.#settleRest(call, settlements, settled);
     if (claim === null) return { answers, claimOutcome: null };
     if (typeof served !== 'string') return { answers, claimOutcome: served };
     if (served === 'transaction') return { answers, claimOutcome: await this.#claimInTransaction(call, claim) };
@@ -104,7 +104,9 @@ export class Exchanger {
     return isRenewed ? renewals.map(({ id }) => qualify(queue, id)) : [];
   }
 
-  async #settleRest({ queue, signal }: QueueCall, settlements: readonly Settlement[], settled: ReadonlySet<string>) {
+  async #settleRest({ queue, signal }: QueueCall, settlements: readonly Settlement[], paths: readonly string[]) {
+    if (paths.length === settlements.length) return settlements.map(() => true);
+    const settled = new Set(paths);
     const rest = settlements.filter(({ id }) => !settled.has(qualify(queue, id)));
     if (rest.length === 0) return settlements.map(() => true);
     const outcomeIfLost = settled.size > 0 ? 'unknown' : 'failed';

@@ -12,7 +12,7 @@ import { MAX_RESPONSE_BYTES, MAX_BATCH, type Claim, type Claimed, type Settlemen
 import { LOCKED_RETRY_MS, receiptKeyOf } from './claim.ts';
 import { PlanCache, opaqueParam } from './plans.ts';
 import { settleCtes } from './postgres.ts';
-import { bytesOf, JOB_COLUMNS } from './rows.ts';
+import { bytesOf } from './rows.ts';
 import type { JobSession } from './session.ts';
 import { DELAYED, HELD, LATER, NEXT, PARENT, READY, RUNNING, STARTED, THROTTLED } from './tables.ts';
 import { claimedJobOf, nextToken, SERVER_ID } from './tokens.ts';
@@ -80,7 +80,7 @@ export async function claimInPostgres(
       'hasMore', (SELECT count(*) FROM started) = ${opaqueParam(claim.maxJobs)}
         OR (SELECT count(*) FROM chosen WHERE was_ready) < (SELECT count(*) FROM (${ready}) waiting),
       'order', ARRAY(SELECT seq FROM picked ORDER BY tier, moment, seq),
-      'rows', (SELECT json_agg(started) FROM started))::text AS answer FROM seen`;
+      'rows', (SELECT json_agg(fields) FROM started))::text AS answer FROM seen`;
   const [row] = await plans.run(session, ctes, selection);
   const answer = JSON.parse(textOf(row!['answer'])) as StatementResult;
   return { settled: answer.settled ?? [], served: toClaimOutcome(answer, request) };
@@ -102,7 +102,7 @@ interface StatementResult {
   /** Whether ready jobs may be left. */
   readonly hasMore: boolean;
   readonly order: readonly number[];
-  readonly rows: readonly Row[] | null;
+  readonly rows: readonly StartedFields[] | null;
   readonly settled?: readonly string[];
   /** The serial number for the fencing tokens of keyed jobs. */
   readonly drawn?: number | null;
@@ -112,12 +112,40 @@ interface StatementResult {
   readonly notes?: 'unread' | 'taken' | null;
 }
 
+/** A started job as an array, since the server looks up the type of every field when it writes a record as JSON. */
+const STARTED_FIELDS = raw(`ARRAY[seq::text, path, job_key, priority::text, input, meta, attempts::text, token::text,
+  children::text, added_at::text, run_at::text, parent, progress, checkpoint, outcome]`);
+
+type StartedFields = readonly (string | null)[];
+
+/** Names the {@link STARTED_FIELDS}. */
+const rowOf = (fields: StartedFields): Row => ({
+  path: fields[1],
+  job_key: fields[2],
+  priority: fields[3],
+  input: fields[4],
+  meta: fields[5],
+  attempts: fields[6],
+  token: fields[7],
+  children: fields[8],
+  added_at: fields[9],
+  run_at: fields[10],
+  parent: fields[11],
+  progress: fields[12],
+  checkpoint: fields[13],
+  outcome: fields[14],
+  stage: RUNNING,
+  finished_at: null,
+});
+
 function toClaimOutcome(answer: StatementResult, { queue, claim }: ClaimRequest): ClaimOutcome | Fallback {
   const { isOpen, need, waitMs, hasMore, hasFreed = false, notes, drawn } = answer;
   if (!isOpen) return { claimed: { jobs: [], nextInMs: null }, leavesWork: false };
   if (need !== null) return need;
-  const started = new Map(answer.rows?.map((row) => [row['seq'], claimedJobOf(queue, row, drawn ?? 0, false)]));
-  const jobs = answer.order.flatMap((seq) => started.get(seq) ?? []);
+  const started = new Map(answer.rows?.map((fields) => [Number(fields[0]), rowOf(fields)]));
+  const jobs = answer.order
+    .filter((seq) => started.has(seq))
+    .map((seq) => claimedJobOf(queue, started.get(seq)!, drawn ?? 0, false));
   const hasStarted = jobs.length > 0;
   const waits = [waitMs ?? Infinity];
   if (hasStarted) waits.push(claim.ttlMs);
@@ -219,7 +247,7 @@ function startCtes(session: JobSession, request: ClaimRequest): Sql {
       WHERE ctid = ANY (ARRAY(SELECT address FROM freed EXCEPT SELECT address FROM chosen)) RETURNING stage),`;
   const token = nextToken(session, withKeys ? raw('(SELECT max(seq) FROM drawn)') : undefined, raw('chosen'));
   return sql`picked AS MATERIALIZED (
-      SELECT *, sum(bytes) OVER (ORDER BY tier, moment, seq) - bytes AS bytes_before, CASE WHEN ${need} END AS need
+      SELECT *, sum(bytes) OVER (ORDER BY tier, moment, seq ROWS UNBOUNDED PRECEDING) - bytes AS bytes_before, CASE WHEN ${need} END AS need
       FROM (${withKeys ? readyOrFreed : ready}) job),
     receipt AS (
       INSERT INTO ${session.table('rates')} (line, queue, full_at) SELECT ${receiptKeyOf(queue, claim)}::text, ${queue}::text, 0
@@ -227,7 +255,7 @@ function startCtes(session: JobSession, request: ClaimRequest): Sql {
     chosen AS MATERIALIZED (SELECT * FROM picked WHERE bytes_before <= ${MAX_RESPONSE_BYTES} AND EXISTS (SELECT FROM receipt)),
     ${withKeys ? keyCtes : NOTHING}
     started AS (
-      UPDATE ${jobs} SET stage = ${RUNNING}, tier = 0, moment = ${now} + ${opaqueParam(Math.ceil(claim.ttlMs))}, standing = ${STARTED},
+      UPDATE ${jobs} SET stage = ${RUNNING}, tier = 0, moment = (SELECT ${now} + ${opaqueParam(Math.ceil(claim.ttlMs))}), standing = ${STARTED},
         claim = ${claim.id}, attempts = attempts + 1, token = ${token}
-      WHERE ctid = ANY (ARRAY(SELECT address FROM chosen)) RETURNING ${JOB_COLUMNS})`;
+      WHERE ctid = ANY (ARRAY(SELECT address FROM chosen)) RETURNING ${STARTED_FIELDS} AS fields)`;
 }

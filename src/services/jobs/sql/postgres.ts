@@ -114,34 +114,39 @@ export async function settleInPostgres(
  * `place`, the index in the batch, keeps finished jobs in order.
  */
 export function settleCtes(session: JobSession, queue: string, settlements: readonly Settlement[]): Sql {
-  const { now } = session;
-  const changes = settlements.map((settlement, index) => {
+  const changes = settlements.map((settlement, place) => {
     const { id, claim, progress, checkpoint, outcome, isUncounted } = settlement;
     const { stage, ms } = transitionOf(settlement);
-    const change = {
+    const delay = settlement.type === 'retry' && settlement.keepsRunAt === true ? null : `${ms}`;
+    // The server reads an array of strings much faster than an object, or than JSON numbers.
+    const change = [
       claim,
+      `${stage}`,
+      delay,
+      `${place}`,
+      isUncounted === true ? '1' : '0',
       progress,
       checkpoint,
       outcome,
-      place: index,
-      uncounted: Number(isUncounted === true),
-      stage,
-      ms: settlement.type === 'retry' && settlement.keepsRunAt === true ? null : ms,
-    };
+    ];
     return `${JSON.stringify(qualify(queue, id))}:${JSON.stringify(change)}`;
   });
+  // The subquery reads the clock once, instead of once for each job. `OFFSET 0` does the same for a job's change.
+  const micros = raw(`(SELECT ${NOW_MICROS_SQL.postgres})`);
   return sql`given AS MATERIALIZED (SELECT ${`{${changes.join()}}`}::text::jsonb AS changes),
     settled AS (
       UPDATE ${session.table('jobs')} job SET (stage, tier, moment, run_at, finished_at, line, attempts, progress, checkpoint, outcome) = (
         SELECT stage, CASE stage WHEN ${READY} THEN -job.priority ELSE 0 END,
-          CASE WHEN stage > ${RUNNING} THEN ${raw(NOW_MICROS_SQL.postgres)} + place ELSE coalesce(${now} + ms, job.run_at) END,
-          CASE WHEN stage < ${RUNNING} THEN coalesce(${now} + ms, job.run_at) ELSE job.run_at END,
-          CASE WHEN stage > ${RUNNING} THEN ${now} END, CASE WHEN stage <= ${RUNNING} THEN job.line END, job.attempts - uncounted,
+          CASE WHEN stage > ${RUNNING} THEN micros + place ELSE coalesce(micros / 1000 + ms, job.run_at) END,
+          CASE WHEN stage < ${RUNNING} THEN coalesce(micros / 1000 + ms, job.run_at) ELSE job.run_at END,
+          CASE WHEN stage > ${RUNNING} THEN micros / 1000 END, CASE WHEN stage <= ${RUNNING} THEN job.line END, job.attempts - uncounted,
           coalesce(progress, job.progress), coalesce(checkpoint, job.checkpoint), coalesce(outcome, job.outcome)
-        FROM jsonb_to_record((SELECT changes FROM given) -> job.path)
-          AS change (stage smallint, ms bigint, place integer, uncounted integer, progress text, checkpoint text, outcome text))
+        FROM (
+          SELECT ${micros} AS micros, (item ->> 1)::smallint AS stage, (item ->> 2)::bigint AS ms, (item ->> 3)::integer AS place,
+            (item ->> 4)::integer AS uncounted, item ->> 5 AS progress, item ->> 6 AS checkpoint, item ->> 7 AS outcome
+          FROM (SELECT (SELECT changes FROM given) -> job.path AS item OFFSET 0) found OFFSET 0) change)
       WHERE path = ANY (ARRAY(SELECT jsonb_object_keys(changes) FROM given))
-        AND (stage = ${RUNNING} AND parent IS NULL AND NOT ${HAS_CANCEL_MARK} AND claim = (SELECT changes FROM given) -> path ->> 'claim') IS TRUE
+        AND (stage = ${RUNNING} AND parent IS NULL AND NOT ${HAS_CANCEL_MARK} AND claim = (SELECT changes FROM given) -> path ->> 0) IS TRUE
       RETURNING queue, path, job_key, finished_at),
     vacated AS (
       INSERT INTO ${session.table('notes')} (queue, line, moment)

@@ -220,9 +220,9 @@ describe('settling in PostgreSQL', () => {
     ]);
     expect(await engine.settle('q', settlements)).toEqual([true, true, true]);
     expect(JSON.parse(sent(/^WITH given/)[0]!.values[0] as string)).toEqual({
-      'q/a': { claim: 'x', progress: 'p', place: 0, uncounted: 0, stage: RUNNING, ms: 30 },
-      'q/b/"': { claim: 'y', checkpoint: 'c', place: 1, uncounted: 1, stage: DELAYED, ms: 7 },
-      'q/c': { claim: 'z', outcome: 'o', place: 2, uncounted: 0, stage: DONE, ms: 0 },
+      'q/a': ['x', `${RUNNING}`, '30', '0', '0', 'p', null, null],
+      'q/b/"': ['y', `${DELAYED}`, '7', '1', '1', null, 'c', null],
+      'q/c': ['z', `${DONE}`, '0', '2', '0', null, null, 'o'],
     });
     expect(transaction).not.toHaveBeenCalled();
   });

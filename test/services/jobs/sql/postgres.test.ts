@@ -3,7 +3,7 @@ import { claimInPostgres } from '../../../../src/services/jobs/sql/postgres-clai
 import { JobSession } from '../../../../src/services/jobs/sql/session.ts';
 import { claimOf } from '../embedded/job-builders.ts';
 
-const rows = [1, 2, 3].map((seq) => ({ seq, path: `q/${seq}`, input: '1', meta: '{}' }));
+const rows = [1, 2, 3].map((seq) => [`${seq}`, `q/${seq}`, null, '0', '1', '{}']);
 
 /** Runs a claim against a mock PostgreSQL whose result has the given fields. */
 async function claim(changes: object) {
