@@ -84,7 +84,8 @@ export async function pgBoss(): Promise<JobQueue> {
   };
 }
 
-export async function graphileWorker(): Promise<JobQueue> {
+/** @param isTuned - whether the worker fetches and completes jobs in batches, which it does not by default */
+export async function graphileWorker(isTuned: boolean): Promise<JobQueue> {
   const { Logger, makeWorkerUtils, run } = await import('graphile-worker');
   const pgPool = createPool(await durablePostgres());
   const options = { pgPool, logger: new Logger(() => () => {}), noHandleSignals: true };
@@ -94,7 +95,8 @@ export async function graphileWorker(): Promise<JobQueue> {
     add: () => utils.addJob('job', INPUT),
     addMany: (count) => utils.addJobs(repeat(count, { identifier: 'job', payload: INPUT })),
     async work(handler) {
-      const preset = { worker: { localQueue: { size: CONCURRENCY }, completeJobBatchDelay: 0, failJobBatchDelay: 0 } };
+      const batching = { localQueue: { size: CONCURRENCY }, completeJobBatchDelay: 0, failJobBatchDelay: 0 };
+      const preset = isTuned ? { worker: batching } : {};
       const runner = await run({ ...options, concurrency: CONCURRENCY, taskList: { job: handler }, preset });
       return () => runner.stop();
     },

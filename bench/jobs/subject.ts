@@ -44,7 +44,8 @@ const QUEUES = {
   'PostgreSQL, ten idle workers': withTenWorkers,
   bullmq,
   'pg-boss': pgBoss,
-  'graphile-worker': graphileWorker,
+  'graphile-worker': () => graphileWorker(true),
+  'graphile-worker, defaults': () => graphileWorker(false),
 };
 
 serve(async (setup: Setup) => loadsOf(await QUEUES[setup]()));

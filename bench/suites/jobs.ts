@@ -31,6 +31,10 @@ const suite: Suite = () => {
   const [bullmq, graphile] = [peerContender('bullmq'), peerContender('graphile-worker')];
   return [
     ...compareWith('PostgreSQL', ALL, graphile),
+    new Contender<Setup>(program, 'graphile-worker, defaults', `${peer('graphile-worker')} with defaults`).caseOf(
+      'PostgreSQL',
+      WORK,
+    ),
     peerContender('pg-boss').caseOf('PostgreSQL', WORK),
     new Contender<Setup>(program, 'PostgreSQL, with prefetch', 'quorate with prefetch: 500').caseOf('PostgreSQL', WORK),
     ...compareWith('PostgreSQL, ten idle workers', [LATENCY]),
