@@ -31,7 +31,7 @@ import { SagaRun } from './run.ts';
 import { type AnySaga, type Saga, type SendEventOptions } from './saga.ts';
 import { initialHistory, requireSameRequest, type StartRequest } from './start-request.ts';
 import type { CoordinatorStatus } from './status.ts';
-import { checkStepName } from './step.ts';
+import { checkStepName, MAX_IN_MEMORY_WAIT_MS } from './step.ts';
 import { traceStart } from './traced.ts';
 import { ResultWaiters } from './waiters.ts';
 import { createWorker, Registrations, type Registration, type SagaWorker } from './workers.ts';
@@ -44,6 +44,9 @@ export interface WaitOptions {
 
 /** The maximum transactions that one poll claims. */
 const BATCH_SIZE = 200;
+
+/** The longest time for which a parent stays in memory while none of its children ends. */
+const MAX_STAY_MS = 60_000;
 
 /**
  * Opens a coordinator, which starts transactions and awaits their results. Call `work` to run them in this process.
@@ -97,7 +100,7 @@ export class Coordinator implements AsyncDisposable {
     // A spread would give each coordinator's settings a new hidden class, and so deoptimize the code that reads them.
     this.#options = Object.assign(settings, {
       abandoned: this.#calls.abandoned,
-      hasFreeSlot: () => this.#freeSlots > 0,
+      maxStayMs: (definition: AnySaga) => this.#maxStayMs(definition),
     });
     const { store, clock, random } = this.#options;
     this.#sender = new EventSender(this.#options);
@@ -423,6 +426,13 @@ export class Coordinator implements AsyncDisposable {
   /** How many more transactions this coordinator may run. */
   get #freeSlots(): number {
     return this.#options.maxRunning - this.#runs.size - this.#reservedSlots;
+  }
+
+  /** Waiting parents must not starve their children of slots, delay a shutdown, or keep a replaced definition running. */
+  #maxStayMs(definition: AnySaga): number {
+    if (this.#freeSlots < 1) return 0;
+    const isCurrent = this.#sagas.byName.get(definition.name)?.definition === definition && !this.#isDraining;
+    return isCurrent && this.#runs.size <= this.#options.maxRunning / 2 ? MAX_STAY_MS : MAX_IN_MEMORY_WAIT_MS;
   }
 
   /** Counts `slots` against `maxRunning` while `work` creates or claims transactions in the store. */

@@ -36,8 +36,8 @@ export class EarlyCompensations {
   readonly #settings: CoordinatorSettings;
   readonly #host: CompensationHost;
   readonly #compensations = new Map<ExecutedStep, Compensation>();
-  /** The number of leading steps that need no early compensation. A long saga skips them in later scans. */
-  #settledCount = 0;
+  /** The steps that may need an early compensation. A scan of all steps would make a fan-out quadratic. */
+  readonly #failedSteps = new Set<ExecutedStep>();
 
   constructor(definition: AnySaga, ledger: SagaLedger, settings: CoordinatorSettings, host: CompensationHost) {
     this.#definition = definition;
@@ -46,12 +46,16 @@ export class EarlyCompensations {
     this.#host = host;
   }
 
+  addIfFailed(step: ExecutedStep): void {
+    if (needsEarlyCancel(step)) this.#failedSteps.add(step);
+  }
+
+  /** In call order. */
   #stepsToCompensate(): ExecutedStep[] {
-    const { steps } = this.#host;
-    const isDue = (step: ExecutedStep): boolean =>
-      needsEarlyCancel(step) && !this.#ledger.history.isFinished('cancel', step.label);
-    while (steps[this.#settledCount]?.hasOutcome && !isDue(steps[this.#settledCount]!)) this.#settledCount++;
-    return steps.slice(this.#settledCount).filter(isDue);
+    const failed = this.#failedSteps;
+    for (const step of failed)
+      if (!needsEarlyCancel(step) || this.#ledger.history.isFinished('cancel', step.label)) failed.delete(step);
+    return failed.size === 0 ? [] : this.#host.steps.filter((step) => failed.has(step));
   }
 
   /**

@@ -20,6 +20,7 @@ import type { AnySaga, FunctionStepOptions } from './saga.ts';
 import { StepFactory } from './step-factory.ts';
 import { StepRunner } from './step-runner.ts';
 import { MAX_IN_MEMORY_WAIT_MS, isPivot, mayHaveHappened, type Delivery, type ExecutedStep } from './step.ts';
+import { needsConfirm, needsEarlyCancel } from './unfinished-steps.ts';
 import { collectVotes, isHeld } from './votes.ts';
 import { findRacedWait, type Wait, type WaitCall } from './wait-call.ts';
 import { Waits } from './waits.ts';
@@ -27,7 +28,7 @@ import { Waits } from './waits.ts';
 /** The default of `maxHoldMs`: how long a step may keep its database transaction open until the saga's decision. */
 const HELD_BRANCH_MS = 60_000;
 
-/** A parent with more steps than this stays in memory for a moment while it waits for a child. */
+/** A parent with more steps than this stays in memory while it waits for a child, which costs less than a replay. */
 const LONG_HISTORY = 20;
 
 const ignore = (): void => {};
@@ -64,6 +65,8 @@ export class Execution {
   #lastDelivered: ExecutedStep | undefined;
   /** True if no step was called since the last outcome: the saga function may be awaiting other async work. */
   #mayBeComputing = false;
+  /** When a parent began to wait for its children. Each delivered outcome resets it. */
+  #waitingSince: number | undefined;
   #cancelReleaseTimer: Cancel = ignore;
   /**
    * Persists the last step failure once the saga function continues. Past the pivot (the point of no return), an
@@ -245,13 +248,31 @@ export class Execution {
     if (waits.mayHaveEnded) return void this.#track(() => waits.endFirst());
     if (!this.#isIdle || waits.dueInMs <= MAX_IN_MEMORY_WAIT_MS || waits.paused.hasBackoff || this.#requestedRetry)
       return;
-    // A replay costs more than a short wait for a child, once the history is long.
-    const staysForChild = this.steps.length > LONG_HISTORY && !waits.paused.isEmpty && this.#settings.hasFreeSlot?.();
+    const isLongParent = this.steps.length > LONG_HISTORY && !waits.paused.isEmpty;
+    if (isLongParent && this.#staysForChild())
+      return void (this.#cancelReleaseTimer = onDeadline(
+        this.#settings.clock,
+        MAX_IN_MEMORY_WAIT_MS,
+        this.#checkEnded,
+      ));
     // The function may be awaiting async work outside a step, so allow time for that before the release.
-    const holdMs = Math.max(this.#mayBeComputing || staysForChild ? MAX_IN_MEMORY_WAIT_MS : 0, this.#holdMs);
+    const holdMs = Math.max(this.#mayBeComputing && !isLongParent ? MAX_IN_MEMORY_WAIT_MS : 0, this.#holdMs);
     const release = (): void => void (this.#isIdle && this.interrupt({ type: 'wait' }));
     if (holdMs === 0) this.#interruption = { type: 'wait' };
     else this.#cancelReleaseTimer = onDeadline(this.#settings.clock, holdMs, release);
+  }
+
+  #staysForChild(): boolean {
+    const [{ clock, maxStayMs }, { state, history }] = [this.#settings, this.#ledger];
+    const now = clock.now();
+    const waitedMs = now - (this.#waitingSince ??= now);
+    const limitMs = maxStayMs?.(this.#definition) ?? 0;
+    if (waitedMs < MAX_IN_MEMORY_WAIT_MS) return limitMs > 0 || this.#mayBeComputing;
+    // The release finishes these steps, which may hold locks until then.
+    const awaitsRelease = (step: ExecutedStep): boolean =>
+      (needsEarlyCancel(step) && !history.isFinished('cancel', step.label)) ||
+      (state === 'committing' && needsConfirm(step) && !history.isFinished('confirm', step.label));
+    return waitedMs < limitMs && this.#holdMs === 0 && !this.steps.some(awaitsRelease);
   }
 
   /** How long the saga must stay in memory, because only this process can commit its open database transactions. */
@@ -413,6 +434,7 @@ export class Execution {
     const { error } = outcome;
     const value = valueOf(outcome);
     Object.assign(step, { hasOutcome: true, result: value, slot: outcome.slot });
+    this.runner.noteOutcome(step);
     this.#outcomeQueue.add(outcome.order ?? 0, () => {
       if (error === undefined) return this.#deliver(step, { value });
       if (error.thrown === undefined) return this.#deliver(step, { thrown: restoredError(error) });
@@ -444,6 +466,7 @@ export class Execution {
     const store = (): void => {
       if (!step.hasOutcome) ledger.add(label, outcome);
       step.hasOutcome = true;
+      this.runner.noteOutcome(step);
     };
     this.#outcomeQueue.add(order, () => {
       if (this.#deliverNew(step, { thrown: cause })) this.#storeFailure = store;
@@ -476,6 +499,7 @@ export class Execution {
     const wait = this.#waitSteps.get(step);
     this.#lastDelivered = step;
     this.#mayBeComputing = true;
+    this.#waitingSince = undefined;
     if ('value' in delivery) return call.resolve(wait ? this.waits.deliver(wait, delivery.value) : delivery.value);
     if (wait === undefined) this.waits.markCancellation(step, delivery.thrown);
     setErrorStep(delivery.thrown, step.label);

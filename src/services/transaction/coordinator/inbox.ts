@@ -19,6 +19,8 @@ import type { SagaLedger } from './ledger.ts';
 import { valueOf, type StoredResult } from './results.ts';
 import type { SagaEvent } from './select.ts';
 
+const MAX_NAMES_PER_READ = 500;
+
 /** The events of a transaction as of the last read, and which of them have been taken. */
 export class SagaInbox {
   /** The record names of the events that the saga function has received from this inbox. */
@@ -30,7 +32,7 @@ export class SagaInbox {
   #queues: ReadonlyMap<string, readonly StoredEvent[]> = new Map();
   readonly #childEndings = new Map<string, string>();
   /** The length of the history at the last read. */
-  recordCount = 0;
+  #recordCount = 0;
 
   constructor(ledger: SagaLedger) {
     this.#ledger = ledger;
@@ -49,14 +51,19 @@ export class SagaInbox {
     this.#load(await this.#ledger.read());
   }
 
-  /** Reads only these records of children. @throws ClaimLostError; NotCommittedError */
-  async refreshChildren(names: readonly string[]): Promise<void> {
-    this.#loadChildren(await this.#ledger.read(names));
+  /**
+   * Reads the endings of these steps' children by name, so that no record is read twice.
+   *
+   * @throws ClaimLostError; NotCommittedError
+   */
+  async refreshChildren(labels: readonly string[]): Promise<void> {
+    const names = labels.map((label) => CHILD_ENDED + label);
+    while (names.length > 0) this.#loadChildren(await this.#ledger.read(names.splice(0, MAX_NAMES_PER_READ)));
   }
 
   #load(records: readonly StepRecord[]): void {
-    if (records.length < this.recordCount) return; // a later read has overtaken this one
-    this.recordCount = records.length;
+    if (records.length < this.#recordCount) return; // a later read has overtaken this one
+    this.#recordCount = records.length;
     this.#queues = parseEventQueues(records);
     this.#loadChildren(records);
   }

@@ -65,8 +65,8 @@ type ReportProblem = (id: string | null, message: string, error: unknown) => voi
 export interface CoordinatorSettings extends Required<Omit<CoordinatorOptions, 'onProblem' | keyof ReportOptions>> {
   /** Aborts when a closing coordinator has given up on its store. */
   readonly abandoned?: AbortSignal;
-  /** Whether the coordinator is below `maxRunning`. */
-  readonly hasFreeSlot?: () => boolean;
+  /** How long a parent of this saga may keep its slot while it waits for a child, at the coordinator's present load. */
+  readonly maxStayMs?: (definition: AnySaga) => number;
   /**
    * A reporter for each kind of problem: a store outage, a failed write, a stuck transaction, a missing saga
    * definition, no free slot, a lost claim, unread events, and an unexpected abort.

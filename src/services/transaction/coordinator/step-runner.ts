@@ -89,6 +89,11 @@ export class StepRunner {
     }));
   }
 
+  /** Call when a step gets a stored outcome, or a failure that will be stored. */
+  noteOutcome(step: ExecutedStep): void {
+    this.#compensations.addIfFailed(step);
+  }
+
   startCompensations(): void {
     this.#compensations.startDue();
   }

@@ -13,7 +13,7 @@ import { PausedSteps } from './paused-steps.ts';
 import { MAX_IN_MEMORY_WAIT_MS, type ExecutedStep } from './step.ts';
 import type { WaitCall } from './wait-call.ts';
 
-/** A parent of many children reads at most this many records per millisecond, on average. */
+/** A parent asks about at most this many children per millisecond, on average. */
 const RECORDS_PER_MS = 20;
 
 /** The parts of an `Execution` that waits use. */
@@ -76,12 +76,13 @@ export class Waits {
 
   /** The names of the records that would end a wait or a step. */
   get wakeOn(): string[] {
-    return [...this.#waitRecordNames, ...this.#stepRecordNames];
+    const children = childRecordNames(this.paused.parents, this.#ledger.token);
+    return [...this.#waitRecordNames, ...this.#cancellationRecordNames, ...children];
   }
 
-  get #stepRecordNames(): string[] {
+  get #cancellationRecordNames(): string[] {
     const events = new Set([...this.#cancellable.keys()].flatMap(({ options }) => options.cancelOn!));
-    return [...this.#nextRecordNames([...events]), ...childRecordNames(this.paused.parents, this.#ledger.token)];
+    return this.#nextRecordNames([...events]);
   }
 
   #nextRecordNames(events: readonly string[]): string[] {
@@ -195,18 +196,13 @@ export class Waits {
   /** Cancels the steps whose event is stored, and resumes those whose child has ended. @throws as {@link begin} */
   async checkSteps(): Promise<void> {
     this.#isCheckingSteps = true;
-    // The ends of many children share one read of the history, which takes longer the more children there are.
-    if (this.paused.parents.length > MAX_AWAITED_RECORDS)
-      await sleepInBackground(
-        this.#settings.clock,
-        Math.min(this.inbox.recordCount / RECORDS_PER_MS, MAX_IN_MEMORY_WAIT_MS),
-      );
+    // The ends of many children share one read, which takes longer the more children are open.
+    const { length } = this.paused.parents;
+    if (length > MAX_AWAITED_RECORDS)
+      await sleepInBackground(this.#settings.clock, Math.min(length / RECORDS_PER_MS, MAX_IN_MEMORY_WAIT_MS));
     this.#stepsNeedCheck = false;
-    const { parents } = this.paused;
-    // A few children are read by name, so that the cost of each does not grow with the parent's history.
-    if (this.#cancellable.size > 0 || parents.length > MAX_AWAITED_RECORDS)
-      await this.#refreshIfStored(this.#stepRecordNames);
-    else if (parents.length > 0) await this.inbox.refreshChildren(childRecordNames(parents, this.#ledger.token));
+    if (this.#cancellable.size > 0) await this.#refreshIfStored(this.#cancellationRecordNames);
+    await this.inbox.refreshChildren(this.paused.parents.map(({ label }) => label));
     this.#isCheckingSteps = false;
     this.#updateSteps();
   }

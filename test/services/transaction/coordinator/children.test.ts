@@ -4,6 +4,8 @@ import {
   FinalError,
   saga,
   TransactionAbortedError,
+  type CoordinatorOptions,
+  type SagaStep,
   type TransactionStore,
 } from '../../../../src/entries/transaction.ts';
 import { markOperation } from '../../../../src/services/transaction/branch.ts';
@@ -203,6 +205,56 @@ describe('a child saga', () => {
       { id: 'o/ship a', step: 'ship a', hasEnded: true },
       { id: 'o/ship slow', step: 'ship slow', hasEnded: false },
     ]);
+  });
+});
+
+describe('a parent of many children', () => {
+  /** Starts a parent whose 25 quick children have ended, and whose 25 slow children wait for an hour. */
+  async function start(options: Partial<CoordinatorOptions> = {}, first?: (step: SagaStep) => Promise<void>) {
+    const scene = new Scene();
+    const child = saga('child', (step, ms: number) => step.sleep('work', ms));
+    const parent = saga('parent', async (step) => {
+      await first?.(step);
+      await Promise.all(Array.from({ length: 50 }, (_, at) => step.child('child', child, at < 25 ? 0 : HOUR)));
+    });
+    const sagas = scene.open([child], options);
+    const worker = sagas.work([parent]);
+    await sagas.start(parent, 'p');
+    await scene.clock.run(10_000);
+    return { scene, sagas, worker, isInMemory: async () => (await scene.store.get('p'))!.owner !== null };
+  }
+
+  it('leaves memory when no child has ended for minutes, and still gets the other results', async () => {
+    const { scene, sagas, isInMemory } = await start({ pollMs: 500 });
+    expect(await isInMemory()).toBe(true);
+    await scene.clock.run(3 * MINUTE);
+    expect(await isInMemory()).toBe(false);
+    await scene.clock.run(HOUR);
+    await scene.settle(sagas.result('p'), 3000);
+  });
+
+  it('gives up its slot when other sagas fill half of `maxRunning`', async () => {
+    const { scene, sagas, isInMemory } = await start({ maxRunning: 4 });
+    const busy = saga('busy', (step) => step('work', () => new Promise(() => {})));
+    sagas.work([busy]);
+    expect(await isInMemory()).toBe(true);
+    for (const id of ['a', 'b']) await sagas.start(busy, id);
+    await scene.clock.run(5000);
+    expect(await isInMemory()).toBe(false);
+  });
+
+  it('does not delay the closing of its worker', async () => {
+    const { scene, worker } = await start();
+    await scene.settle(worker.close(), 2000);
+  });
+
+  it('does not delay a confirmation that is due after its pivot', async () => {
+    const confirm = vi.fn();
+    await start({}, async (step) => {
+      await step('reserve', { run: () => {}, confirm, cancel: () => {} });
+      await step('pay', () => {}, { pivot: true });
+    });
+    expect(confirm).toHaveBeenCalledOnce();
   });
 });
 

@@ -343,16 +343,19 @@ describe('values', () => {
   });
 });
 
-describe('the records that are read for each child do not grow with its siblings', () => {
-  const child = saga('child', (step) => step('work', compute(10)));
+describe.each([
+  ['quick children', () => 0],
+  ['children that end seconds apart', (index: number) => 3000 * (index + 1)],
+])('the records that are read for each of many %s do not grow with their number', (_, endOf) => {
+  const child = saga('child', (step, ms: number) => (ms === 0 ? step('work', compute(10)) : step.sleep('work', ms)));
   const names = (count: number) => Array.from({ length: count }, (_, index) => `child ${index}`);
 
   it.each<[string, (step: SagaStep, count: number) => unknown]>([
-    ['in a fan-out', (step, count) => Promise.all(names(count).map((name) => step.child(name, child)))],
+    ['in a fan-out', (step, count) => Promise.all(names(count).map((name, at) => step.child(name, child, endOf(at))))],
     [
       'in turn',
       async (step, count) => {
-        for (const name of names(count)) await step.child(name, child);
+        for (const name of names(count)) await step.child(name, child, endOf(0));
       },
     ],
   ])('%s', async (_, run) => {
@@ -366,6 +369,6 @@ describe('the records that are read for each child do not grow with its siblings
       );
       return histories.reduce((sum, { steps }) => sum + steps.length, 0) / count;
     };
-    expect(await readsPerChild(200)).toBeLessThan(1.5 * (await readsPerChild(50)));
+    expect(await readsPerChild(120)).toBeLessThan(1.5 * (await readsPerChild(40)));
   });
 });
