@@ -76,11 +76,17 @@ export class RedisConnections {
     signal: AbortSignal,
     moreKeys: readonly string[] = [],
   ): Promise<unknown> {
-    const { address, keys, clock, callTimeoutMs, random } = this.#options;
+    const { keys } = this.#options;
     const values = args.map((arg) => (typeof arg === 'object' ? Buffer.from(arg) : arg));
     const scriptArgs = [keys.length + moreKeys.length, ...keys, ...moreKeys, ...values];
     const send: Send = (client) =>
       (client as unknown as WithScript)[replyFormat === 'text' ? 'quorate' : 'quorateBuffer'](scriptArgs);
+    return this.send(signal, send);
+  }
+
+  /** Sends a command to the primary, with the retries and errors of {@link run}. */
+  send(signal: AbortSignal, send: Send): Promise<unknown> {
+    const { address, clock, callTimeoutMs, random } = this.#options;
     const giveUpAt = clock.now() + callTimeoutMs / 2; // the server's error is more informative than a timeout
     const mayRetry = (error: unknown): boolean => {
       const reason = rawMessageOf(error);

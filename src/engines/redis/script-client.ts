@@ -36,6 +36,9 @@ const NONE = '\0';
 
 export type ScriptArgument = string | number | null | undefined;
 
+/** An entry as `XRANGE` returns it. `fields` alternates names and values, which `toString` decodes. */
+export type RangeEntry<Text = { toString(): string }> = readonly [id: Text, fields: readonly Text[]];
+
 /** How often to check that the subscription is still connected, in milliseconds. */
 const SUBSCRIPTION_CHECK_MS = 250;
 
@@ -87,6 +90,13 @@ export class ScriptClient {
       if (command === undefined) throw error;
       throw new QuorateError('unauthorized', `Redis: the user may not run ${command}; give the user this permission`);
     }
+  }
+
+  /** Runs `XRANGE` on a key in the script's slot. @throws QuorateError as documented on `CoordinationStore` */
+  range(key: string, first: string, last: string, signal?: AbortSignal): Promise<RangeEntry[]> {
+    const send = (callSignal: AbortSignal): Promise<unknown> =>
+      this.#connections.send(callSignal, (client) => client.xrangeBuffer(key, first, last));
+    return this.#timeout.measure((timeoutMs) => this.#calls.run(signal, send, timeoutMs)) as Promise<RangeEntry[]>;
   }
 
   /** Describes the settings of the server that may cause data loss. @param dataName - such as `jobs` */

@@ -2,7 +2,12 @@ import type { Cancel } from '../../../core/clock.ts';
 import { QuorateError } from '../../../core/errors.ts';
 import type { RedisClient } from '../../../engines/redis/connection.ts';
 import { rawMessageOf } from '../../../engines/redis/errors.ts';
-import { ScriptClient, type ScriptArgument, type ScriptSettings } from '../../../engines/redis/script-client.ts';
+import {
+  ScriptClient,
+  type RangeEntry,
+  type ScriptArgument,
+  type ScriptSettings,
+} from '../../../engines/redis/script-client.ts';
 import type { CallOptions } from '../../../host/requests/call-options.ts';
 import type { CoordinationStore } from '../../coordination/store.ts';
 import * as Engine from '../engine.ts';
@@ -23,9 +28,26 @@ type InfoRow = readonly [
   maxAgeMs: string,
 ];
 
-/** The result of the Lua function `decide`, for one append. */
+/** The appends of one script call, with a list for each property. `false` means none, as JSON `null` is truthy in Lua. */
+interface AppendColumns {
+  /** For each append: its partition's number among the call's keys, and its last record's number, both from 1. */
+  readonly partitions: readonly number[];
+  readonly lasts: readonly number[];
+  readonly expected: readonly (number | false)[];
+  /** For each record. `given` is the digest of a record with a user-supplied id. */
+  readonly ids: readonly string[];
+  readonly bytes: readonly string[];
+  readonly keys: readonly (string | false)[];
+  readonly headers: readonly (string | false)[];
+  readonly given: readonly (string | false)[];
+}
+
+/** The records of a page as JSON, or the last entry of a long page that the client must fetch. */
+type PageContent = string | readonly [entryId: string, time: string, recordId: string];
+
+/** The result of the Lua function `decide`, for one append. The script pads it to three values. */
 type Decision =
-  | readonly [added: number, next: number, version?: number]
+  | readonly [added: number, next: number, version: number | null]
   | readonly ['erased', key: string]
   | readonly ['conflict', key: string, version: number]
   | readonly ['maxBytes', limit: string]
@@ -106,29 +128,52 @@ export class RedisStreamEngine implements Engine.StreamEngine {
     options?: CallOptions,
   ): EngineResult<'append'> {
     const partitions = [...new Set(appends.map(({ partition }) => partition))];
-    const sent = appends.map(({ partition, expected, records }) => ({
-      partition: partitions.indexOf(partition) + 1,
-      expected: expected ?? undefined,
-      records: records.map((record) => toScriptRecord(stream, record)),
-    }));
-    const args = ['append', stream.id, JSON.stringify(sent)];
-    const decisions = await this.#client.unlessEvicting('records', options?.signal, () =>
-      this.#run<Decision[]>(stream, partitions, args, options),
+    const records: Engine.NewRecord[] = [];
+    const columns: AppendColumns = {
+      partitions: appends.map(({ partition }) => partitions.indexOf(partition) + 1),
+      lasts: appends.map((append) => records.push(...append.records)),
+      expected: appends.map(({ expected }) => expected ?? false),
+      ids: records.map(({ id }) => id),
+      bytes: records.map((record) => String(Engine.recordBytes(record))),
+      keys: records.map(({ key }) => key ?? false),
+      headers: records.map(({ headers }) => Object.keys(headers).length > 0 && JSON.stringify(headers)),
+      given: records.map((record) => customIdField(stream, record) ?? false),
+    };
+    // The data follows as plain arguments, which need no escaping.
+    const args = ['append', stream.id, JSON.stringify(columns), ...records.map(({ data }) => data)];
+    const reply = await this.#client.unlessEvicting('records', options?.signal, () =>
+      this.#run<readonly unknown[]>(stream, partitions, args, options),
     );
-    return decisions.map((decision, index) => toAppendResult(stream, appends[index]!, decision));
+    return appends.map((append, at) =>
+      toAppendResult(stream, append, reply.slice(3 * at, 3 * at + 3) as unknown as Decision),
+    );
   }
 
+  /**
+   * Reading in Lua costs the server several times as much as a plain `XRANGE`. So for a long page, the script only checks
+   * the bounds and chooses the last entry. If the entries change before they are fetched, the script reads them itself.
+   */
   async read(
     stream: Engine.StreamInfo,
     partition: number,
     from: number,
     options?: CallOptions,
   ): Promise<Engine.RecordPage> {
-    const args = ['read', stream.id, from];
-    // The script returns `next` as a string. It can be as large as the caller's `from`, and the Redis client rounds
-    // integer replies near `Number.MAX_SAFE_INTEGER`.
-    const [entries, next, end] = await this.#run<[string, string, number]>(stream, [partition], args, options);
-    return { records: recordsOf(entries), next: Number(next), end };
+    for (let mayRefer = true; ; mayRefer = false) {
+      const args = ['read', stream.id, from, Number(mayRefer)];
+      // The script returns `next` as a string. It can be as large as the caller's `from`, and the Redis client rounds
+      // integer replies near `Number.MAX_SAFE_INTEGER`.
+      const [content, next, end] = await this.#run<[PageContent, string, number]>(stream, [partition], args, options);
+      if (typeof content === 'string') return { records: recordsOf(content), next: Number(next), end };
+      const [entryId, time, recordId] = content;
+      const key = partitionKey(this.#prefix, stream.name, partition);
+      const entries = await this.#client.range(key, String(from), entryId, options?.signal);
+      // Emptying the reply frees its buffers early. Promises that have reached the old generation still refer to it.
+      const records = entries.splice(0).map(([, fields], at) => recordOf(from + at, fields));
+      // A trim or an erasure changes the count. After a failover or a deletion, other records may have these offsets.
+      const last = records.length === Number(next) - from ? records.at(-1) : undefined;
+      if (last?.id === recordId && last.time === Number(time)) return { records, next: Number(next), end };
+    }
   }
 
   async bounds(stream: Engine.StreamInfo, options?: CallOptions): EngineResult<'bounds'> {
@@ -278,38 +323,29 @@ function toAppendResult(stream: Engine.StreamInfo, { expected }: Engine.Append, 
     case 'maxmemory':
       return { refused: streamFull(stream, MAXMEMORY_MESSAGE) };
     default:
-      return { added: decision[0], next: decision[1], version: decision[2] ?? null };
+      return { added: decision[0], next: decision[1], version: decision[2] };
   }
 }
 
-/** Encodes a record for the script. Empty fields are omitted, since JSON `null` is truthy in Lua. */
-function toScriptRecord(stream: Engine.StreamInfo, record: Engine.NewRecord): Record<string, string | undefined> {
-  const { id, key, data } = record;
-  const headers = Object.keys(record.headers).length > 0 ? JSON.stringify(record.headers) : undefined;
-  const given = customIdField(stream, record);
-  return { id, key: key ?? undefined, headers, data, given, bytes: String(Engine.recordBytes(record)) };
-}
-
-/** An entry as `XRANGE` returns it. `fields` alternates names and values. */
-type RangeEntry = readonly [id: string, fields: readonly string[]];
-
 function recordsOf(json: string): Engine.StoredRecord[] {
-  return (JSON.parse(json) as RangeEntry[]).map(recordOf);
+  return (JSON.parse(json) as RangeEntry<string>[]).map(([id, fields]) => recordOf(parseInt(id, 10), fields));
 }
 
-function recordOf([id, fields]: RangeEntry): Engine.StoredRecord {
-  const field = (name: string): string | null => {
-    for (let index = 0; index < fields.length; index += 2) if (fields[index] === name) return fields[index + 1]!;
-    return null;
-  };
-  const [version, headers] = [field('version'), field('headers')];
+/**
+ * Decodes only the fields that readers get. An entry has `time`, `bytes` and `id`, then its optional fields, and `data`
+ * last.
+ */
+function recordOf(offset: number, fields: RangeEntry[1]): Engine.StoredRecord {
+  const optional: Partial<Record<string, string>> = {};
+  for (let at = 6; at < fields.length - 2; at += 2) optional[fields[at]!.toString()] = fields[at + 1]!.toString();
+  const { key = null, version, headers } = optional;
   return {
-    id: field('id')!,
-    key: field('key'),
-    data: field('data')!,
-    headers: headers === null ? {} : (JSON.parse(headers) as Record<string, string>),
-    offset: parseInt(id, 10),
-    time: Number(field('time')),
-    version: version === null ? null : Number(version),
+    id: fields[5]!.toString(),
+    key,
+    data: fields.at(-1)!.toString(),
+    headers: headers === undefined ? {} : (JSON.parse(headers) as Record<string, string>),
+    offset,
+    time: Number(fields[1]!.toString()),
+    version: version === undefined ? null : Number(version),
   };
 }

@@ -14,6 +14,8 @@ local KNOWN_MS, MAX_PAGE_BYTES, MAX_RECORDS, MAX_STREAMS = ${DEDUPE_WINDOW_MS}, 
 local STEP_RECORDS, STEP_BYTES = 10000, 16 * 2 ^ 20
 -- Entries per fetch are capped, since they may be larger than average.
 local CHUNK = 25
+-- From this many records on, a page is worth a second round trip.
+local MIN_RANGE = 200
 local operations = {}
 `;
 
@@ -93,9 +95,15 @@ end
 `;
 
 /**
- * Lua: appends. All appends of a call are validated first, and then each partition is written. `known` holds the ids
- * that are already stored, and `record.given` is the digest of a record with a user-supplied id. `has_room` is false
- * when Redis is out of memory, and `news` collects the partitions to announce to readers.
+ * Lua: appends. All appends of a call are validated first, and then each partition is written. `has_room` is false when
+ * Redis is out of memory, and `news` collects the partitions to announce to readers.
+ *
+ * A Lua table for each record would cost as much as its `XADD`. So a record is a number `at`, and `batch` has a list for
+ * each property: those of `AppendColumns`, and these.
+ *
+ * - `fields`: the record's field in the hashes of recent ids. `known` maps the stored fields to their versions.
+ * - `originals`: the version of an earlier, unerased record with the same user-supplied id, key and data.
+ * - `entry_ids`, `versions`: what a new record is stored with.
  */
 const APPEND = String.raw`
 local function set_all(hash, pairs_of_fields)
@@ -107,106 +115,127 @@ local function push(list, name, value)
   list[size + 1], list[size + 2] = name, value
 end
 
--- Returns the call's appends, and the versions of already stored records by partition and id.
-local function take_appends(partitions)
-  local appends, fields, known = cjson.decode(text()), {}, {}
-  for _, append in ipairs(appends) do
-    append.partition = partitions[append.partition]
-    for _, record in ipairs(append.records) do
-      record.field = append.partition.name .. ' ' .. record.id
-      fields[#fields + 1] = record.field
-    end
-  end
-  for at = 0, #fields > 0 and 1 or -1 do
-    for place, version in ipairs(call('HMGET', IDS[at], unpack(fields))) do
-      if version then known[fields[place]] = version end
-    end
-  end
-  return appends, known
-end
-
 local function version_of(partition, key)
   local versions = partition.versions
   versions[key] = versions[key] or tonumber(call('HGET', META, key_field(partition, key)) or 0)
   return versions[key]
 end
 
--- Sets record.original to the version of an earlier, unerased record with the same user-supplied id, key and data.
-local function mark_repeats(stream, appends)
-  local fields, records, partitions = {}, {}, {}
-  for _, append in ipairs(appends) do
-    for _, record in ipairs(append.records) do
-      local place = #fields + 1
-      if record.given then fields[place], records[place], partitions[place] = record.given, record, append.partition end
+local function take_batch(stream, partitions)
+  local batch, fields, known, originals, first = cjson.decode(text()), {}, {}, {}, 1
+  local digests, owners, owner_partitions = {}, {}, {}
+  for append, last in ipairs(batch.lasts) do
+    local partition = partitions[batch.partitions[append]]
+    for at = first, last do
+      fields[at] = partition.name .. ' ' .. batch.ids[at]
+      if batch.given[at] then
+        local place = #digests + 1
+        digests[place], owners[place], owner_partitions[place] = batch.given[at], at, partition
+      end
+    end
+    first = last + 1
+  end
+  for hash = 0, #fields > 0 and 1 or -1 do
+    local versions = call('HMGET', IDS[hash], unpack(fields))
+    for at = 1, #fields do
+      if versions[at] then known[fields[at]] = versions[at] end
     end
   end
-  for place, version in ipairs(#fields > 0 and call('HMGET', META, unpack(fields)) or {}) do
-    local record = records[place]
-    if version and not (stream.versioned and version_of(partitions[place], record.key) < 0) then record.original = version end
+  for place, version in ipairs(#digests > 0 and call('HMGET', META, unpack(digests)) or {}) do
+    local at = owners[place]
+    if version and not (stream.versioned and version_of(owner_partitions[place], batch.keys[at]) < 0) then originals[at] = version end
   end
+  batch.fields, batch.known, batch.originals, batch.entry_ids, batch.versions = fields, known, originals, {}, {}
+  return batch
 end
 
-local function refusal_of(stream, append, fresh)
-  local partition, bytes = append.partition, 0
-  for _, record in ipairs(fresh) do
-    if version_of(partition, record.key) < 0 then return { 'erased', record.key } end
-    bytes = bytes + record.bytes
+-- The new records of the current append are the first count items of fresh.
+local function refusal_of(stream, partition, batch, expected, fresh, count)
+  local bytes, key = 0, batch.keys[fresh[1]]
+  for place = 1, count do
+    local at = fresh[place]
+    if version_of(partition, batch.keys[at]) < 0 then return 'erased', batch.keys[at] end
+    bytes = bytes + batch.bytes[at]
   end
-  local version = version_of(partition, fresh[1].key)
-  if append.expected and append.expected ~= version then return { 'conflict', fresh[1].key, version } end
-  if partition.bytes + bytes > stream.share then return { 'maxBytes', stream.row[5] } end
+  if expected and expected ~= version_of(partition, key) then return 'conflict', key, version_of(partition, key) end
+  if partition.bytes + bytes > stream.share then return 'maxBytes', stream.row[5] end
 end
 
-local function add(stream, partition, record)
-  partition.bytes, partition.total = partition.bytes + record.bytes, partition.total + record.bytes
-  local id, version = string.format('%d-%d', partition.next, partition.total), ''
-  local entry = { id, 'time', partition.stamp, 'bytes', record.bytes, 'id', record.id }
-  if record.key then push(entry, 'key', record.key) end
+local function add(stream, partition, batch, at)
+  local bytes, version = tonumber(batch.bytes[at]), ''
+  partition.bytes, partition.total = partition.bytes + bytes, partition.total + bytes
+  local id = string.format('%d-%d', partition.next, partition.total)
   if stream.versioned then
-    partition.versions[record.key] = partition.versions[record.key] + 1
-    version = digits(partition.versions[record.key])
-    push(entry, 'version', version)
-    push(partition.index, key_field(partition, record.key), version)
-    push(partition.index, version_field(partition, version, record.key), id .. ' ' .. record.bytes)
+    local key = batch.keys[at]
+    partition.versions[key] = partition.versions[key] + 1
+    version = digits(partition.versions[key])
+    batch.versions[at] = version
+    push(partition.index, key_field(partition, key), version)
+    push(partition.index, version_field(partition, version, key), id .. ' ' .. batch.bytes[at])
   end
-  if record.headers then push(entry, 'headers', record.headers) end
-  push(entry, 'data', record.data)
-  push(partition.ids, record.field, version)
-  if record.given then push(partition.given, record.given, version) end
-  partition.entries[#partition.entries + 1], partition.next = entry, partition.next + 1
-  return version
+  push(partition.ids, batch.fields[at], version)
+  if batch.given[at] then push(partition.given, batch.given[at], version) end
+  batch.entry_ids[at], batch.known[batch.fields[at]] = id, version
+  partition.added[#partition.added + 1], partition.next = at, partition.next + 1
 end
 
-local function decide(stream, append, known, has_room)
-  local fresh, is_seen = {}, {}
-  for _, record in ipairs(append.records) do
-    if not record.original and not known[record.field] and not is_seen[record.id] then fresh[#fresh + 1], is_seen[record.id] = record, true end
+-- Returns a Decision for each append, in one flat list.
+local function decide(stream, partitions, batch, has_room)
+  local fields, known, originals = batch.fields, batch.known, batch.originals
+  local answers, fresh, seen_in, first = {}, {}, {}, 1
+  for append, last in ipairs(batch.lasts) do
+    local partition, count = partitions[batch.partitions[append]], 0
+    for at = first, last do
+      if not originals[at] and not known[fields[at]] and seen_in[fields[at]] ~= append then
+        count = count + 1
+        fresh[count] = at
+        if at < last then seen_in[fields[at]] = append end
+      end
+    end
+    local a, b, c
+    if count > 0 and stream.versioned then a, b, c = refusal_of(stream, partition, batch, batch.expected[append], fresh, count) end
+    if count > 0 and not a and not has_room then a = 'maxmemory' end
+    if not a then
+      for place = 1, count do add(stream, partition, batch, fresh[place]) end
+      a, b, c = count, partition.next, stream.versioned and tonumber(originals[last] or known[fields[last]])
+    end
+    answers[3 * append - 2], answers[3 * append - 1], answers[3 * append] = a, b or false, c or false
+    first = last + 1
   end
-  local refusal = #fresh > 0 and (stream.versioned and refusal_of(stream, append, fresh) or not has_room and { 'maxmemory' })
-  if refusal then return refusal end
-  for _, record in ipairs(fresh) do known[record.field] = add(stream, append.partition, record) end
-  local last = append.records[#append.records]
-  return { #fresh, append.partition.next, tonumber(last.original or known[last.field]) }
+  return answers
+end
+
+local function with_field(name, value, ...)
+  if value then return name, value, ... end
+  return ...
+end
+
+-- If another program wrote to the key, the first XADD fails. Earlier partitions are already complete.
+local function write_entries(partition, batch)
+  local time = digits(partition.time)
+  for _, at in ipairs(partition.added) do
+    call('XADD', partition.key, batch.entry_ids[at], 'time', time, 'bytes', batch.bytes[at], 'id', batch.ids[at],
+      with_field('key', batch.keys[at], with_field('version', batch.versions[at], with_field('headers', batch.headers[at],
+        'data', ARGV[taken + at]))))
+  end
 end
 
 function operations.append()
-  local stream, partitions, answers, news = require_stream(), {}, {}, {}
+  local stream, partitions, news = require_stream(), {}, {}
   for at = 1, #KEYS - FIRST_PARTITION + 1 do
     local partition = load(at)
     partition.time = math.max(partition.time, now) -- Times stay sorted for search, even if the clock moves back.
-    partition.stamp, partition.entries, partition.versions, partition.index = digits(partition.time), {}, {}, {}
+    partition.added, partition.versions, partition.index = {}, {}, {}
     partition.ids, partition.given, partitions[at] = { '', period }, {}, partition
   end
   local has_room = begin_adding()
   forget_old_ids()
-  local appends, known = take_appends(partitions)
   local given = evict_given(stream, not has_room)
-  mark_repeats(stream, appends)
-  for at, append in ipairs(appends) do answers[at] = decide(stream, append, known, has_room) end
+  local batch = take_batch(stream, partitions)
+  local answers = decide(stream, partitions, batch, has_room)
   for _, partition in ipairs(partitions) do
-    if #partition.entries > 0 then
-      -- If another program wrote to the key, the first XADD fails. Earlier partitions are already complete.
-      for _, entry in ipairs(partition.entries) do call('XADD', partition.key, unpack(entry)) end
+    if #partition.added > 0 then
+      write_entries(partition, batch)
       save(partition)
       set_all(META, partition.index)
       set_all(IDS[period % 2], partition.ids)
@@ -229,18 +258,30 @@ local function show(entry)
   page[#page + 1], page_bytes = entry, page_bytes + entry[2][4]
 end
 
--- One JSON string is cheaper for server and client than an XRANGE reply, which is parsed field by field.
+-- One JSON string is cheaper for server and client than a Lua table, which is converted field by field.
 local function shown() return #page > 0 and cjson.encode(page) or '[]' end
 
 local function refuse_trimmed(partition, from)
   refuse(string.format('TRIMMED %s %d %d', partition.name, from, partition.start))
 end
 
+-- Returns the last entry of a long page without gaps. The running totals give its size, so its other entries are not read.
+local function last_of_range(partition, from, count)
+  if count < MIN_RANGE or call('XLEN', partition.key) ~= partition.next - partition.first then return end
+  if place_at(partition, from + count - 1).before - place_at(partition, from).before > MAX_PAGE_BYTES then
+    return last_of_range(partition, from, math.floor(count * 0.75))
+  end
+  return range(partition, from + count - 1, 1)[1]
+end
+
 function operations.read()
   require_stream()
-  local partition, from = load_bounds(1), number()
+  local partition, from, may_refer = load_bounds(1), number(), number() == 1
   if from < partition.start then refuse_trimmed(partition, from) end
-  local chunk = math.min(CHUNK, 1 + math.floor(MAX_PAGE_BYTES * (partition.next - partition.first) / (partition.bytes + 1)))
+  local fitting = 1 + math.floor(MAX_PAGE_BYTES * (partition.next - partition.first) / (partition.bytes + 1))
+  local last = may_refer and last_of_range(partition, from, math.min(fitting, MAX_RECORDS, partition.next - from))
+  if last then return { { last[1], last[2][2], last[2][6] }, digits(offset_of(last) + 1), partition.next } end
+  local chunk = math.min(CHUNK, fitting)
   repeat
     local entries = range(partition, from, chunk)
     for _, entry in ipairs(entries) do

@@ -34,20 +34,24 @@ it("the Redis engine routes each append to its partition's Redis key", async () 
   ];
   await engine.append(infoOf(), appends, options);
   const [args, signal, keys] = run.mock.lastCall!;
-  const sent = (id: string) => ({ id, data: '1', bytes: '34' });
-  expect(args.slice(0, 2)).toEqual(['append', 's1']);
-  expect(JSON.parse(args[2] as string)).toEqual([
-    { partition: 1, expected: 0, records: [{ ...sent('a'), key: 'k', headers: '{"h":"v"}', bytes: '45' }] },
-    { partition: 2, records: [sent('b'), sent('c')] },
-    { partition: 1, expected: 4, records: [sent('d')] },
-  ]);
+  expect(args.toSpliced(2, 1)).toEqual(['append', 's1', '1', '1', '1', '1']);
+  expect(JSON.parse(args[2] as string)).toEqual({
+    partitions: [1, 2, 1],
+    lasts: [1, 3, 4],
+    expected: [0, false, 4],
+    ids: ['a', 'b', 'c', 'd'],
+    bytes: ['45', '34', '34', '34'],
+    keys: ['k', false, false, false],
+    headers: ['{"h":"v"}', false, false, false],
+    given: [false, false, false, false],
+  });
   expect(signal).toBe(options.signal);
   expect(keys?.slice(3)).toEqual(['p:stream:orders:2', 'p:stream:orders:0']);
 });
 
 it('the Redis engine returns a separate result for each append in a batch', async () => {
   const { run, engine } = open();
-  run.mockResolvedValue([[2, 7], [0, 9, 4], ['maxBytes', '10'], ['maxmemory']]);
+  run.mockResolvedValue([2, 7, null, 0, 9, 4, 'maxBytes', '10', null, 'maxmemory', null, null]);
   const appends = range(4).map(() => ({ partition: 0, expected: null, records: [recordOf('a')] }));
   const full = { refused: { code: 'stream-full' } };
   expect(await engine.append(infoOf(), appends)).toMatchObject([
@@ -60,7 +64,10 @@ it('the Redis engine returns a separate result for each append in a batch', asyn
 
 it('the Redis engine parses records even if their values look like field names', async () => {
   const { run, engine } = open();
-  const entries = ['12-1 id key key data data 1 time 50 version 3 headers {"h":"v"}', '13-1 id b data 1 time 51'];
+  const entries = [
+    '12-1 time 50 bytes 9 id key key data version 3 headers {"h":"v"} data 1',
+    '13-1 time 51 bytes 9 id b data 1',
+  ];
   const page = entries.map((entry) => entry.split(' ')).map(([id, ...fields]) => [id, fields]);
   run.mockResolvedValue([JSON.stringify(page), '14', 20]);
   const records = [
@@ -155,10 +162,7 @@ it('the Redis engine passes one partition key to `offsetAt`, and all partition k
 
 it('the Redis engine distinguishes an erased key from a version conflict', async () => {
   const { run, engine } = open();
-  run.mockResolvedValue([
-    ['erased', 'j'],
-    ['conflict', 'k', 7],
-  ]);
+  run.mockResolvedValue(['erased', 'j', null, 'conflict', 'k', 7]);
   const appends = [1, 4].map((expected) => ({ partition: 0, expected, records: [recordOf('a')] }));
   expect(await engine.append(infoOf(), appends)).toMatchObject([
     { refused: { code: 'erased' } },

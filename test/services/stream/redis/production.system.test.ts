@@ -1,8 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { Redis } from 'ioredis';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ScriptClient } from '../../../../src/engines/redis/script-client.ts';
 import type { Stream, StreamOptions, Streams } from '../../../../src/entries/stream.ts';
 import { connectRedisStreams, type RedisStreamsOptions } from '../../../../src/entries/stream/redis.ts';
+import { MAX_PAGE_BYTES, recordBytes } from '../../../../src/services/stream/engine.ts';
 import { isThorough } from '../../../support/budget.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
 import { startRedis, startRedisCluster, startSentinels, untilReplicated } from '../../../support/servers/redis.ts';
@@ -63,6 +65,16 @@ async function startConsumer(url: string): Promise<() => Promise<void>> {
     const info = await stream.status();
     await until(async () => (await streams.engine.groups.get(info, 'g')).partitions[0]!.offset === info.bounds[0]!.end);
   };
+}
+
+/** Spies on the plain `XRANGE` of a long page. `action` runs between the script call and the first such command. */
+function spyOnRange(action: () => Promise<unknown> = async () => {}) {
+  const range = vi.spyOn(ScriptClient.prototype, 'range');
+  onTestFinished(() => range.mockRestore());
+  return range.mockImplementationOnce(async function (this: ScriptClient, ...args) {
+    await action();
+    return this.range(...args);
+  });
 }
 
 describe.runIf(isInstalled('redis'))('streams on Redis', () => {
@@ -263,6 +275,50 @@ describe.runIf(isInstalled('redis'))('streams on Redis', () => {
     await server.call('CONFIG', 'SET', 'slowlog-log-slower-than', 0);
     expect(await count('xrange', () => engine.read(info, 0, 0))).toBe(1);
     expect(String(await server.call('SLOWLOG', 'GET', 100))).toContain(`XRANGE,${RECORDS},0,7,COUNT,3,`);
+  });
+
+  it('reads a long page with one script call and a plain XRANGE', async () => {
+    const { engine, stream, count } = await start({ versioned: true });
+    await stream.append(drafts(1000).map((draft) => ({ ...draft, headers: { by: 'wéb' } })));
+    const [info, range] = [await stream.status(), spyOnRange()];
+    const { records } = await engine.readKey(info, { partition: 0, key: 'k', afterVersion: 3 });
+    const read = async () => expect(await engine.read(info, 0, 3)).toEqual({ records, next: 1000, end: 1000 });
+    expect(await count('evalsha', read)).toBe(1);
+    expect(range).toHaveBeenCalled();
+  });
+
+  it('bounds a long page whose records are larger than average', async () => {
+    const { engine, stream } = await start();
+    await stream.append(drafts(1000).map(() => ({ data: 'x'.repeat(3000) })));
+    await fill(stream, 3);
+    const range = spyOnRange();
+    const { records } = await engine.read(await stream.status(), 0, 0);
+    expect(range).toHaveBeenCalled();
+    expect(records.slice(0, -1).reduce((sum, record) => sum + recordBytes(record), 0)).toBeLessThan(MAX_PAGE_BYTES);
+  });
+
+  it('fails with `trimmed` if a long page is trimmed before it is fetched', async () => {
+    const { engine, stream } = await start();
+    await fill(stream, 1);
+    const info = await stream.status();
+    spyOnRange(() => engine.trim(info, 0, 1));
+    await expect(engine.read(info, 0, 0)).rejects.toMatchObject({ code: 'trimmed' });
+  });
+
+  it('keeps the offsets of a long page if a key is erased before it is fetched', async () => {
+    const { engine, stream } = await start({ versioned: true });
+    await stream.append(drafts(300).map(({ data }) => ({ key: data === 1 ? 'gone' : 'k', data })));
+    spyOnRange(() => stream.erase('gone'));
+    const { records } = await engine.read(await stream.status(), 0, 0);
+    expect(records.slice(0, 3).map(({ offset }) => offset)).toEqual([0, 2, 3]);
+  });
+
+  it('fails with `stream-deleted` if the stream is recreated before a long page is fetched', async () => {
+    const { engine, stream } = await start();
+    const sameSized = (prefix: string) => drafts(300).map(({ data }) => ({ id: prefix + data, data }));
+    await stream.append(sameSized('a'));
+    spyOnRange(() => stream.delete().then(() => stream.append(sameSized('b'))));
+    await expect(engine.read(await stream.status(), 0, 0)).rejects.toMatchObject({ code: 'stream-deleted' });
   });
 
   it('erases a long key history in batches, and reads a key without scanning other keys', async () => {
