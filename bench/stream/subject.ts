@@ -3,7 +3,7 @@ import { AckPolicy, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { Redis } from 'ioredis';
 import postgres from 'postgres';
-import type { Streams } from 'quorate/stream';
+import type { StreamRecord, Streams } from 'quorate/stream';
 import { connectNatsStreams } from 'quorate/stream/nats';
 import { connectStreams } from 'quorate/stream/node';
 import { connectRedisStreams } from 'quorate/stream/redis';
@@ -25,6 +25,25 @@ const PAGE = 1000;
 let ids = 0;
 /** Creates an id of the same length as quorate's record ids. */
 const newId = (): string => `0123456789abcdef0123-${(ids++).toString(36)}`;
+
+/** Builds a record as quorate hands it to a reader. */
+function recordOf(offset: number, time: string, id: string, data: string): StreamRecord {
+  const position = `abcdefgh:0.${offset + 1}`;
+  return {
+    id,
+    key: null,
+    data: JSON.parse(data),
+    headers: {},
+    time: Number(time),
+    version: null,
+    partition: 0,
+    offset,
+    position,
+  };
+}
+
+/** Lua: appends an entry, unless its record id is known. */
+const ADD_ONCE = `if redis.call('HSETNX', KEYS[2], ARGV[6], '') == 1 then return redis.call('XADD', KEYS[1], '*', unpack(ARGV)) end`;
 
 /** A single-partition log. Every implementation writes JSON and parses the records it reads. */
 interface Log {
@@ -88,22 +107,29 @@ async function bareJetStream(): Promise<Contender> {
   };
 }
 
-async function bareRedis(): Promise<Contender> {
+/** @param isEqual - whether the client also refuses duplicates and builds records, as quorate does */
+async function bareRedis(isEqual: boolean): Promise<Contender> {
   const redis = new Redis(await durableRedis());
   atEnd(() => redis.quit());
+  const addOnce = (await redis.script('LOAD', ADD_ONCE)) as string;
   return async (name) => ({
-    append: () => redis.xadd(name, '*', 'time', Date.now(), 'bytes', 184, 'id', newId(), 'data', JSON.stringify(DATA)),
+    append() {
+      const fields = ['time', Date.now(), 'bytes', 184, 'id', newId(), 'data', JSON.stringify(DATA)];
+      return isEqual ? redis.evalsha(addOnce, 2, name, `${name}:ids`, ...fields) : redis.xadd(name, '*', ...fields);
+    },
     async read(count) {
       for (let from = '-'; count > 0;) {
         const page = await redis.xrange(name, from, '+', 'COUNT', PAGE);
-        for (const [, fields] of page) JSON.parse(fields.at(-1)!);
+        if (isEqual) keep(page.map(([, fields], at) => recordOf(count - at, fields[1]!, fields[5]!, fields[7]!)));
+        else for (const [, fields] of page) JSON.parse(fields.at(-1)!);
         [count, from] = [count - page.length, `(${page.at(-1)![0]}`];
       }
     },
   });
 }
 
-async function barePostgres(): Promise<Contender> {
+/** @param isEqual - whether the client also builds records, as quorate does */
+async function barePostgres(isEqual: boolean): Promise<Contender> {
   const sql = postgres(await durablePostgres());
   atEnd(() => sql.end());
   return async (name) => {
@@ -115,9 +141,10 @@ async function barePostgres(): Promise<Contender> {
       async read(count) {
         for (let after = '0'; count > 0;) {
           const page = await sql<
-            { n: string; data: string }[]
+            { n: string; at: string; id: string; data: string }[]
           >`SELECT * FROM ${sql(name)} WHERE n > ${after} ORDER BY n LIMIT ${PAGE}`;
-          for (const { data } of page) JSON.parse(data);
+          if (isEqual) keep(page.map(({ n, at, id, data }) => recordOf(Number(n), at, id, data)));
+          else for (const { data } of page) JSON.parse(data);
           [count, after] = [count - page.length, page.at(-1)!.n];
         }
       },
@@ -131,8 +158,10 @@ const CONTENDERS = {
   Redis: async () => ours(await connectRedisStreams({ url: await durableRedis() })),
   PostgreSQL: async () => ours(await connectPostgresStreams({ url: await durablePostgres() })),
   '@nats-io/jetstream': bareJetStream,
-  ioredis: bareRedis,
-  postgres: barePostgres,
+  ioredis: () => bareRedis(false),
+  'ioredis, equal work': () => bareRedis(true),
+  postgres: () => barePostgres(false),
+  'postgres, equal work': () => barePostgres(true),
 };
 
 serve(async (setup: Setup) => {
