@@ -1,7 +1,7 @@
 /** Types and helpers shared by the built-in engines. */
 import type { DriverQuery } from '../../engines/sql/query.ts';
 import type { CallOptions } from '../../host/requests/call-options.ts';
-import type { CancelMode, JobEngine, JobPage, Settlement, StoredJob, UpsertedJob } from './engine.ts';
+import type { CancelMode, JobEngine, JobLimits, JobPage, Settlement, StoredJob, UpsertedJob } from './engine.ts';
 
 type Methods = Required<Omit<InternalEngine, 'name' | 'caps'>>;
 
@@ -51,6 +51,8 @@ export interface InternalEngine extends JobEngine {
     minAgeMs: number,
     options?: CallOptions,
   ): Promise<void>;
+  /** Whether the server runs a claim with these limits in parallel with a settlement, if they are separate requests. */
+  claimsInParallel?(limits: JobLimits): boolean;
   /** Returns for each job whether it still runs under its claim, and is not cancelled. It writes nothing. */
   stillRunning?(queue: string, jobs: readonly HeldJob[], options?: CallOptions): Promise<readonly boolean[]>;
   /**

@@ -107,7 +107,7 @@ export interface StoredJob extends JobFields {
   readonly token: number;
   /** The number of children that the job was added with. */
   readonly children: number;
-  /** Present if the job was added as a child. Only `quorate jobs move` needs it. */
+  /** Present if the job was added as a child. */
   readonly isChild?: true;
   readonly addedAt: number;
   /** When the job is or was due; `null` while it waits for children. */

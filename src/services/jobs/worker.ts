@@ -41,6 +41,9 @@ import type { FailedJob, WorkerDurations, WorkerOptions, WorkerStatus } from './
 
 const BUCKET_BOUNDS_SECONDS = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 60, 300, 900, 3600];
 
+/** From this many jobs in a claim, storing their results takes longer than a separate request and its commit. */
+const MIN_PARALLEL_JOBS = 32;
+
 /**
  * Runs the jobs of a queue until it is closed, and keeps the process alive. Made by {@link Queue.work}.
  *
@@ -82,6 +85,8 @@ export class Worker implements AsyncDisposable {
   readonly #cleanups: (() => void)[];
   /** Whether the queue may have had more ready jobs than the last claim returned. */
   #hasMore = true;
+  /** Whether the next claim is sent in parallel with the pending results, instead of in the same request. */
+  #claimsInParallel = false;
   #isClaiming = false;
   // `#start` recreates these fields when the worker resumes.
   #leases!: Leases;
@@ -219,13 +224,17 @@ export class Worker implements AsyncDisposable {
     for (;;) {
       // Yield, so that one claim serves all handlers that return in this event-loop turn. A claim that is sent together
       // with results (an exchange) already waits for that.
-      if (!this.#leases.canExchange) await new Promise<void>((resolve) => soon(clock, resolve));
+      if (!this.#shouldExchange) await new Promise<void>((resolve) => soon(clock, resolve));
       if (signal.aborted) return;
       this.#isClaiming = true;
       const waitMs = this.#freeSlots() > 0 || this.#prefetchBuffer?.needsClaim ? await this.#claim() : Infinity;
       this.#isClaiming = false;
       if (waitMs > 0) await this.#wakeUp.wait(expectWork(clock, waitMs, pollMs), signal);
     }
+  }
+
+  get #shouldExchange(): boolean {
+    return this.#leases.canExchange && !this.#claimsInParallel;
   }
 
   /**
@@ -289,7 +298,7 @@ export class Worker implements AsyncDisposable {
       return link.attempt(this.#ended.signal, (signal) => engine.claim(name, createClaim(), { signal }));
     };
     const retryOptions = { ...BACK_OFF, clock, random, signal: this.#draining.signal };
-    const exchanged = this.#leases.canExchange ? await this.#leases.exchange(createClaim) : null;
+    const exchanged = this.#shouldExchange ? await this.#leases.exchange(createClaim) : null;
     const { jobs, nextInMs } = exchanged ?? (await retryForever(retryOptions, sendClaim, this.#reportEngine));
     this.#prefetchBuffer?.onClaimed({ jobs, nextInMs }, clock.now() - sentAt!);
     for (const job of jobs) {
@@ -298,6 +307,11 @@ export class Worker implements AsyncDisposable {
       this.#runs.set(run, this.#run(run, job.wasLost || (isRepeat && job.attempts > maxAttempts)));
     }
     this.#hasMore = jobs.length === maxJobs || nextInMs === 0;
+    // The result of a job with a key or a parent may unblock another job, which the next claim must see.
+    this.#claimsInParallel =
+      jobs.length >= Math.max(maxJobs, MIN_PARALLEL_JOBS) &&
+      engine.claimsInParallel?.(this.#rules.limits) === true &&
+      jobs.every(({ key, isChild }) => key === null && isChild !== true);
     return jobs.length === maxJobs ? 0 : Math.max(nextInMs ?? Infinity, jobs.length === 0 ? 1 : 0);
   }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
 import { Fence } from '../../../src/entries/coordination.ts';
-import { RetryLaterError, type Job, type JobEngine } from '../../../src/entries/jobs.ts';
+import { RetryLaterError, type Job, type JobEngine, type Queue } from '../../../src/entries/jobs.ts';
 import { memoryJobs } from '../../../src/entries/jobs/embedded.ts';
 import { freezableClock } from './faults.ts';
 import { unavailable, never, range, World } from './world.ts';
@@ -245,6 +245,35 @@ describe('settling a job', () => {
   it('retries the piggybacked claim separately after a lost response', async () => {
     const { claims, exchanges } = await work(true);
     expect(claims[1]![1]).toEqual({ ...exchanges[0]![2], isRepeat: true });
+  });
+});
+
+describe('on an engine that claims in parallel with settlements', () => {
+  /** Starts a worker whose results are never stored, and returns how many of 200 jobs it has run. */
+  async function countRuns(concurrency: number, firstJobOf: (queue: Queue) => object = () => ({})) {
+    const world = new EmbeddedWorld();
+    const overrides = { exchange: never, claimsInParallel: () => true };
+    const queue = world.open(overrides).queue('q');
+    await queue.addMany(range(200).map((input) => ({ input, ...(input === 0 && firstJobOf(queue)) })));
+    let runs = 0;
+    queue.work(() => void runs++, { concurrency });
+    await world.run(100);
+    return runs;
+  }
+
+  it('a worker runs one more batch of a backlog while the previous results are being stored', async () => {
+    expect(await countRuns(32)).toBe(64);
+  });
+
+  it('a small claim waits for the previous results', async () => {
+    expect(await countRuns(31)).toBe(31);
+  });
+
+  it.each([
+    ['a key', () => ({ key: 'k' })],
+    ['a parent', (queue: Queue) => ({ children: [queue.child(0)] })],
+  ])('a claim waits for the result of a job with %s', async (_, first) => {
+    expect(await countRuns(32, first)).toBe(32);
   });
 });
 

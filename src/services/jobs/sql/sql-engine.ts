@@ -233,6 +233,10 @@ export class SqlEngine implements InternalEngine {
     return this.access.read(signal, (session) => stillRunning(session, queue, jobs));
   }
 
+  claimsInParallel(limits: Engine.JobLimits): boolean {
+    return this.#isPostgres && !hasLimits(limits);
+  }
+
   async claim(queue: string, claim: Engine.Claim, options?: CallOptions): EngineResult<'claim'> {
     return (await this.exchange(queue, [], claim, options)).claimed!;
   }

@@ -7,6 +7,7 @@ import { VirtualClock } from '../../../../src/entries/testing.ts';
 import { isInstalled } from '../../../support/servers/installed.ts';
 import { administer, postgresUrl, startPostgres, type PostgresServer } from '../../../support/servers/postgres.ts';
 import { until } from '../../../support/until.ts';
+import { range } from '../world.ts';
 import { begin, jobFixtureOn } from './fixtures.ts';
 
 describe.runIf(isInstalled('postgres'))('the PostgreSQL job engine', () => {
@@ -21,6 +22,17 @@ describe.runIf(isInstalled('postgres'))('the PostgreSQL job engine', () => {
     onTestFinished(() => pool.end());
     return postgresDatabase(pool, settings);
   }
+
+  it.each([1, 4])('runs each job of a backlog once, with claims beside results on %i connections', async (max) => {
+    await using jobs = sqlJobs({ database: open('pg', max), prefix: `backlog${max}` });
+    const queue = jobs.queue<number>('q');
+    await queue.addMany(range(300).map((input) => ({ input })));
+    const inputs: number[] = [];
+    await using worker = queue.work(({ input }) => void inputs.push(input), { concurrency: 32 });
+    await until(async () => worker.status().done === 300);
+    expect(inputs).toEqual(range(300));
+    expect(await queue.counts()).toMatchObject({ waiting: 0, running: 0, done: 300 });
+  });
 
   it.each(['pg', 'postgres'])(
     'wakes watchers by NOTIFY on a one-connection %s pool, even after a disconnect',
