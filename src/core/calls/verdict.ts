@@ -16,8 +16,8 @@ const anyOf = (patterns: string): RegExp => RegExp(`^(${patterns.replace(/\s/g, 
 
 // The error codes that mean the call itself is invalid. They are copied from the error table, because importing it
 // would add 6 kB to the bundles of policies. A test checks the copy.
-const WRONG_CALL_CODES = /* @__PURE__ */ anyOf(`already-(served|split) async-function channel-in-use cross-site
-does-not-rest duplicate-key foreign-(position|token) id-reused invalid-(change|config|input|key|middleware|option)
+const WRONG_CALL_CODES = /* @__PURE__ */ anyOf(`already-(served|split) async-function call-cycle channel-in-use
+cross-site does-not-rest duplicate-key foreign-(position|token) id-reused invalid-(change|config|input|key|middleware|option)
 key-reused layer-order layout-differs malformed method-not-allowed missing-package no-(fleet|secret|such-key)
 not-(encodable|json|plain-data|symmetric) policy-order quorums-disjoint read-only relay-conflict server-not-owned
 session-in-use too-(deep|large|many-channels) transaction-over unknown-option unsupported-type wrong-(host|method)`);
