@@ -96,7 +96,7 @@ end
 
 /**
  * Lua: appends. All appends of a call are validated first, and then each partition is written. `has_room` is false when
- * Redis is out of memory, and `news` collects the partitions to announce to readers.
+ * Redis is out of memory, and `announced` lists the partitions whose readers are notified.
  *
  * A Lua table for each record would cost as much as its `XADD`. So a record is a number `at`, and `batch` has a list for
  * each property: those of `AppendColumns`, and these.
@@ -221,7 +221,7 @@ local function write_entries(partition, batch)
 end
 
 function operations.append()
-  local stream, partitions, news = require_stream(), {}, {}
+  local stream, partitions, announced = require_stream(), {}, {}
   for at = 1, #KEYS - FIRST_PARTITION + 1 do
     local partition = load(at)
     partition.time = math.max(partition.time, now) -- Times stay sorted for search, even if the clock moves back.
@@ -240,10 +240,10 @@ function operations.append()
       set_all(META, partition.index)
       set_all(IDS[period % 2], partition.ids)
       remember_given(given, partition.given)
-      news[#news + 1] = partition.name
+      announced[#announced + 1] = partition.name
     end
   end
-  if #news > 0 then call('PUBLISH', NAMES, stream.id .. ' ' .. table.concat(news, ' ')) end
+  if #announced > 0 then call('PUBLISH', NAMES, stream.id .. ' ' .. table.concat(announced, ' ')) end
   return answers
 end
 `;
