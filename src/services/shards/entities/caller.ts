@@ -80,7 +80,8 @@ export class Caller {
   /**
    * Waits before the next attempt, or until the shard has another owner.
    *
-   * @throws ClosedError, also if this was the last process that took shards; OverloadedError beyond `maxWaiting`
+   * @throws ClosedError if the shards have closed, or if this process is closing and no other takes shards
+   * @throws OverloadedError if `maxWaiting` callers already wait
    */
   async backOff(shard: number, tried: ListedOwner | undefined, failures: number, maxWaiting: number): Promise<void> {
     const { shards } = this;

@@ -80,7 +80,7 @@ export interface EntitiesOptions<Methods extends object = object, Message = neve
    * How long a shard that moves waits for running methods and for `close`, in milliseconds. Calls to its other keys
    * wait meanwhile. A method that takes longer fails with `shard-moved`.
    *
-   * @defaultValue 25000, so that those calls do not time out
+   * @defaultValue 5000 less than a finite `timeoutMs`, so that those calls do not time out, and at least 25000
    */
   readonly drainMs?: number;
 }
@@ -101,7 +101,9 @@ const KEYS =
 /** Splits the options into those of the entities and those of their shards. @throws InvalidOptionError */
 export function checkEntityOptions(options: EntitiesOptions<object, unknown>): [EntitySettings, ShardsOptions] {
   checkOptionKeys('openEntities', options, KEYS);
-  const { transport, open, close, idleMs, maxOpen, maxQueued, timeoutMs, drainMs = 25_000, count = 256 } = options;
+  const { transport, open, close, idleMs, maxOpen, maxQueued, count = 256 } = options;
+  const timeoutMs = checkTimeout(options.timeoutMs ?? 30_000);
+  const drainMs = options.drainMs ?? Math.max(25_000, Number.isFinite(timeoutMs) ? timeoutMs - 5000 : 0);
   const rest = pickOptions(options, 'ttlMs joinDelayMs unsafe signal onError log');
   const name = checkName('name', options.name, 40);
   const owns = open !== undefined;
@@ -117,7 +119,7 @@ export function checkEntityOptions(options: EntitiesOptions<object, unknown>): [
     idleMs: checkNumber('idleMs', idleMs ?? 120_000, { min: 0, max: Infinity, integer: false }),
     maxOpen: checkNumber('maxOpen', maxOpen ?? 100_000, { min: 1 }),
     maxQueued: checkNumber('maxQueued', maxQueued ?? 1000, { min: 0 }),
-    timeoutMs: checkTimeout(timeoutMs ?? 30_000),
+    timeoutMs,
     drainMs,
   };
   return [settings, { ...rest, name, count, drainMs, owns, id: transport.id, ...(address !== null && { address }) }];

@@ -135,7 +135,9 @@ it('refuses only the calls beyond maxQueued', async () => {
   expect(a.status().queued).toBe(2);
   const results = await world.settled(calls);
   expect(results.map(({ status }) => status).join()).toBe('fulfilled,fulfilled,fulfilled,rejected,rejected');
-  expect(results[4]).toMatchObject({ reason: { code: 'overloaded', outcome: 'failed', message: /maxQueued/ } });
+  expect(results[4]).toMatchObject({
+    reason: { code: 'overloaded', outcome: 'failed', message: expect.stringMatching(/maxQueued/) },
+  });
   expect(a.status().queued).toBe(0);
 });
 

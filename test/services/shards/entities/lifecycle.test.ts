@@ -51,7 +51,7 @@ it('refuses a call for another entity while maxOpen entities are busy', async ()
   const busy = web.get('x').run('wait');
   await world.run(10);
   const error = await world.rejection(web.get('y').place());
-  expect(error).toMatchObject({ code: 'overloaded', outcome: 'failed', message: /maxOpen/ });
+  expect(error).toMatchObject({ code: 'overloaded', outcome: 'failed', message: expect.stringMatching(/maxOpen/) });
   await world.settled(busy);
 });
 
@@ -148,13 +148,16 @@ it('fails a call from close at once when no process is left to take it', async (
   expect(world.errors).toMatchObject([{ code: 'closed', outcome: 'failed' }]);
 });
 
-it('lets a method of 20 s finish when its key moves to a new process', async () => {
-  const { world, web } = await setUp();
-  world.scripts['think'] = ({ id }) => world.sleep(20_000).then(() => id);
+it.each([
+  [20_000, {}],
+  [60_000, { timeoutMs: 90_000 }],
+])('lets a method of %i ms finish when its key moves to a new process, with the options %j', async (ms, options) => {
+  const { world, web } = await setUp(options);
+  world.scripts['think'] = ({ id }) => world.sleep(ms).then(() => id);
   const calls = Promise.all([0, 1, 2, 3].map((shard) => web.get(keyIn(shard)).run('think')));
   await world.run(10);
   await world.start('b');
-  await world.run(20_000, 100);
+  await world.run(ms, 100);
   expect(await world.settled(calls)).toEqual(['a', 'a', 'a', 'a']);
 });
 
@@ -162,7 +165,7 @@ it('reports once that a method keeps calls waiting beyond their timeout', async 
   const { world, web } = await setUp({ timeoutMs: 100 });
   world.scripts['hang'] = never;
   for (let n = 0; n < 5; n++) await world.rejection(web.get('lobby').run('hang'));
-  expect(world.errors).toMatchObject([{ code: 'timeout', message: /rooms\/lobby/ }]);
+  expect(world.errors).toMatchObject([{ code: 'timeout', message: expect.stringMatching(/rooms\/lobby/) }]);
 });
 
 it('closes with its store', async () => {

@@ -38,7 +38,10 @@ it('refuses a cycle through entities of two kinds, but not an equal key of anoth
   world.scripts['end'] = () => 'end';
   expect(await world.settled(rooms.get('x').run('toUser', 'end'))).toBe('end');
   const error = await world.rejection(rooms.get('x').run('toUser', 'toRoom'));
-  expect(error).toMatchObject({ code: 'call-cycle', message: /rooms\/x -> users\/x -> rooms\/x/ });
+  expect(error).toMatchObject({
+    code: 'call-cycle',
+    message: expect.stringMatching(/rooms\/x -> users\/x -> rooms\/x/),
+  });
 });
 
 it('refuses a call from open to the entity itself', async () => {
